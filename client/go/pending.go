@@ -29,7 +29,7 @@ type PendingJob struct {
 
 	client  *Client
 	ticket  *pb.PendingJob
-	decided atomic.Bool
+	decided atomic.Int32 // the first PendingAction
 }
 
 // EnqueuePending adds a job that no worker gets until you release it. Call it inside a transaction
@@ -94,9 +94,16 @@ func (c *Client) addPending(
 }
 
 // Release lets the job run, after the commit. Its dedup key and its group take effect now. It
-// returns false if the job was no longer pending, or if the cluster has not responded yet.
+// returns false if the job was no longer pending, or if the cluster has not responded yet. After
+// Cancel, it also logs an error and sets result.Err, because the committed change has no job.
 func (j *PendingJob) Release(ctx context.Context) (result Enqueued, confirmed bool) {
-	return j.settle(ctx, pb.PendingAction_PENDING_ACTION_RELEASE)
+	result, confirmed = j.settle(ctx, pb.PendingAction_PENDING_ACTION_RELEASE)
+	if j.decided.Load() == int32(pb.PendingAction_PENDING_ACTION_CANCEL) {
+		const message = "cannot release a job after Cancel; enqueue it again"
+		j.client.log().Error("holdfast: "+message, "job", j.ID)
+		result.Err = &Error{Code: codes.FailedPrecondition, Message: message}
+	}
+	return result, confirmed
 }
 
 // Cancel removes the job, after a rollback. It reports whether the cluster has confirmed that.
@@ -106,15 +113,15 @@ func (j *PendingJob) Cancel(ctx context.Context) bool {
 }
 
 // Abandon stops the renewals, so the job runs within 60 s. Use it if a commit's outcome is unknown.
-func (j *PendingJob) Abandon() { j.decide() }
+func (j *PendingJob) Abandon() { j.decide(pb.PendingAction_PENDING_ACTION_RELEASE) }
 
-func (j *PendingJob) decide() (isFirst bool) {
+func (j *PendingJob) decide(action pb.PendingAction) (isFirst bool) {
 	j.client.renewals.remove(j.ticket)
-	return !j.decided.Swap(true)
+	return j.decided.CompareAndSwap(0, int32(action))
 }
 
 func (j *PendingJob) settle(ctx context.Context, action pb.PendingAction) (Enqueued, bool) {
-	if !j.decide() {
+	if !j.decide(action) {
 		return Enqueued{}, false
 	}
 	done := make(chan Enqueued, 1)

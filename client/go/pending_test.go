@@ -25,6 +25,8 @@ func TestFirstDecisionCountsEvenAfterItsContextHasEnded(t *testing.T) {
 	ended, end := context.WithCancel(f.ctx)
 	end()
 	equal(t, cancelled.Cancel(ended), true)
+	late, released := cancelled.Release(f.ctx)
+	equal(t, released || late.Err == nil, false)
 	for _, job := range []*holdfast.PendingJob{first, second} {
 		result, confirmed := job.Release(ended)
 		equal(t, result, holdfast.Enqueued{ID: first.ID, Duplicate: job == second})

@@ -43,6 +43,7 @@ test('a key takes effect at the release, and a cancelled job leaves none', async
   const add = () => hf.enqueuePending('keys', 1, { dedupKey: 'one' });
   const [cancelled, late, early] = [await add(), await add(), await add()];
   assert.equal(await cancelled.cancel(), true);
+  await assert.rejects(cancelled.release(), /after cancel/);
   assert.deepEqual(await early.release(), { id: early.id, duplicate: false });
   assert.deepEqual(await late.release(), { id: early.id, duplicate: true });
 });

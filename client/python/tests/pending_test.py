@@ -36,6 +36,7 @@ class PendingTest(NodeTest):
         )
         self.assertEqual(self.counts(), (3, 0))
         self.assertTrue(undone.cancel())
+        self.assertRaisesRegex(RuntimeError, "after cancel", undone.release)
         self.assertEqual(early.release(), EnqueueResult(early.id, False))
         self.assertEqual(late.release(), EnqueueResult(early.id, True))
         self.assertEqual(self.counts(), (0, 1))
@@ -88,6 +89,8 @@ class PendingTest(NodeTest):
             kept, undone = [await hf.enqueue_pending(self.queue, n) for n in range(2)]
             results = await asyncio.gather(kept.release(), kept.cancel(), undone.cancel())
             self.assertEqual(results, [EnqueueResult(kept.id, False), False, True])
+            with self.assertRaisesRegex(RuntimeError, "after cancel"):
+                await undone.release()
 
         asyncio.run(run())
         self.assertEqual(self.counts(), (0, 1))

@@ -15,8 +15,8 @@ import type { Prepared } from './sender';
  * until you decide, the client closes, or this object is garbage collected. The job runs 60 seconds
  * after its last renewal.
  *
- * Only the first call of a method counts. `release` and `cancel` never reject, and wait at most 3
- * seconds for the cluster. The client then retries for 10 minutes. If you close it, it gives up
+ * Only the first call of a method counts. In an outage, `release` and `cancel` still resolve, after
+ * at most 3 seconds. The client then retries for 10 minutes. If you close it, it gives up
  * after its `timeout`. It logs each failure.
  */
 export interface PendingJob {
@@ -24,7 +24,8 @@ export interface PendingJob {
   readonly id: number;
   /**
    * Lets the job run. Call it after the commit. The job's `dedupKey` takes effect now. Undefined:
-   * the job was no longer pending, or the cluster has not responded yet.
+   * the job was no longer pending, or the cluster has not responded yet. It rejects after `cancel`,
+   * because the committed change then has no job.
    */
   release(): Promise<EnqueueResult | undefined>;
   /** Removes the job. Call it after a rollback. Resolves with whether the cluster confirmed it. */
@@ -59,10 +60,18 @@ export class PendingJobs {
     // Each method holds this function, so the renewals also go on if a caller keeps only those.
     const isFirst = (): boolean => this.dropped.unregister(isFirst);
     this.dropped.register(isFirst, job, isFirst);
+    let isCancelled = false;
     return {
       id: Number(job.jobId),
-      release: async () => (isFirst() ? this.decide(job, PendingAction.RELEASE) : undefined),
-      cancel: async () => isFirst() && (await this.decide(job, PendingAction.CANCEL)) !== undefined,
+      release: async () => {
+        if (!isCancelled) return isFirst() ? this.decide(job, PendingAction.RELEASE) : undefined;
+        throw new Error(`cannot release job ${job.jobId} after cancel(); enqueue it again`);
+      },
+      cancel: async () => {
+        if (!isFirst()) return false;
+        isCancelled = true;
+        return (await this.decide(job, PendingAction.CANCEL)) !== undefined;
+      },
       abandon: () => {
         if (isFirst()) this.forget(job);
       },

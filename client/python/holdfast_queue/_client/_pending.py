@@ -17,6 +17,25 @@ if TYPE_CHECKING:
     from ._client import Client
 
 
+class _Decision:
+    """Keeps the first action that is chosen for a job. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._action: int | None = None
+
+    def make(self, action: int) -> bool:
+        """Returns whether it is the first."""
+        with self._lock:
+            if is_first := self._action is None:
+                self._action = action
+            return is_first
+
+    def check_not_cancelled(self, job_id: int) -> None:
+        if self._action == CANCEL:
+            raise RuntimeError(f"cannot release job {job_id} after cancel(); enqueue it again")
+
+
 class PendingJob:
     """A stored job that no worker gets yet. Client.enqueue_pending returns it. Thread-safe.
 
@@ -32,7 +51,7 @@ class PendingJob:
     def __init__(self, client: Client, ticket: Ticket) -> None:
         self.id = ticket.job_id
         self._client, self._ticket = client, ticket
-        self._decided = threading.Lock()  # The first decision takes it and keeps it.
+        self._decision = _Decision()
         self._result: EnqueueResult | None = None
         client._pending.renew(ticket, self)
 
@@ -40,8 +59,12 @@ class PendingJob:
         """Lets the job run. Call it after the commit. The job's dedup_key takes effect now.
 
         Returns None if the job was no longer pending, or if the cluster has not responded yet.
+        Raises RuntimeError after cancel(), because the committed change then has no job.
         """
-        return self._result if settle(RELEASE, [self]) else None
+        if settle(RELEASE, [self]):
+            return self._result
+        self._decision.check_not_cancelled(self.id)
+        return None
 
     def cancel(self) -> bool:
         """Removes the job. Call it after a rollback. Returns whether the cluster confirmed it."""
@@ -67,7 +90,7 @@ def settle(action: int, jobs: Iterable[PendingJob]) -> bool:
     """Releases or cancels jobs together, in their order. False: all were already decided."""
     by_client: dict[Client, list[PendingJob]] = {}
     for job in jobs:
-        if job._decided.acquire(blocking=False):
+        if job._decision.make(action):
             by_client.setdefault(job._client, []).append(job)
     for client, own in by_client.items():
         client._follow_gevent()
@@ -79,7 +102,7 @@ def settle(action: int, jobs: Iterable[PendingJob]) -> bool:
 
 def abandon(job: PendingJob) -> None:
     """Leaves the job to its timeout."""
-    job._decided.acquire(blocking=False)
+    job._decision.make(RELEASE)
     job._client._pending.forget(job._ticket)
 
 
@@ -89,7 +112,7 @@ class AsyncPendingJob:
     def __init__(self, job: PendingJob) -> None:
         self.id = job.id
         self._job = job
-        self._decided = threading.Lock()
+        self._decision = _Decision()
 
     async def release(self) -> EnqueueResult | None:
         """See PendingJob.release."""
@@ -101,7 +124,9 @@ class AsyncPendingJob:
 
     async def _settle(self, action: int) -> EnqueueResult | None:
         # Decide here, because a later call could overtake this one on another thread.
-        if not self._decided.acquire(blocking=False):
+        if not self._decision.make(action):
+            if action == RELEASE:
+                self._decision.check_not_cancelled(self.id)
             return None
         loop = asyncio.get_running_loop()
         await asyncio.shield(loop.run_in_executor(None, settle, action, [self._job]))

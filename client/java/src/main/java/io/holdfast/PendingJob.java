@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * Thread-safe. The client renews it while this object is reachable, and the job runs 60 s after the
  * last renewal. So a crash after the commit cannot lose it.
  *
- * <p>Only the first release, cancel or abandon counts, and none of them throws. They wait for the
+ * <p>Only the first release, cancel or abandon counts, and outages throw nothing. They wait for the
  * cluster for at most 3 s, even after an interrupt. The client then goes on trying for 10 minutes.
  */
 public final class PendingJob {
@@ -41,6 +41,8 @@ public final class PendingJob {
   /**
    * Lets the job run, after the commit. Its dedup key and its group take effect now. The result is
    * empty if the job was no longer pending, or if the cluster has not responded yet.
+   *
+   * @throws IllegalStateException after a cancel, because the committed change then has no job
    */
   public Optional<Enqueued> release() {
     releaseAll(List.of(this));
@@ -58,9 +60,15 @@ public final class PendingJob {
     decide(PendingAction.PENDING_ACTION_UNSPECIFIED);
   }
 
-  /** Releases jobs in shared calls. Those of one queue keep their order. */
+  /** Releases jobs in shared calls. Those of one queue keep their order. See {@link #release}. */
   public static void releaseAll(List<PendingJob> jobs) {
     settle(jobs, PendingAction.PENDING_ACTION_RELEASE);
+    for (PendingJob job : jobs) {
+      if (job.decision.get() == PendingAction.PENDING_ACTION_CANCEL) {
+        throw new IllegalStateException(
+            "cannot release job " + job.id() + " after cancel(); enqueue it again");
+      }
+    }
   }
 
   /** Cancels jobs in shared calls. */

@@ -25,7 +25,7 @@ class PendingJobsTest extends WithNode {
     var jobs = hf.enqueueAllPending(queue, Collections.nCopies(4, NewJob.of("").dedupKey("k")));
     assertEquals(4, counts().getPending());
     assertTrue(jobs.get(0).cancel());
-    assertEquals(Optional.empty(), jobs.get(0).release());
+    assertThrows(IllegalStateException.class, jobs.get(0)::release);
     assertEquals(Optional.of(new Enqueued(jobs.get(1).id(), false)), jobs.get(1).release());
     assertEquals(Optional.of(new Enqueued(jobs.get(1).id(), true)), jobs.get(2).release());
     jobs.get(3).abandon();
