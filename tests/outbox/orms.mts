@@ -62,7 +62,11 @@ await sequelize.transaction((tx) => rollsBack(sequelize.transaction({ transactio
 await typeorm.transaction((tx) => rollsBack(tx.transaction(undone)));
 await sql.begin((tx) => rollsBack(tx.savepoint(undone)));
 
+let ended: unknown;
+await rollsBack(ways.drizzle((tx) => undone((ended = tx))));
+
 for (const root of [
+  ended,
   pool,
   prisma,
   prisma.$extends({}),

@@ -31,6 +31,13 @@ function call(target: unknown, method: string, ...values: unknown[]): unknown {
   return Reflect.apply((target as Members)[method] as () => unknown, target, values);
 }
 
+/** Drizzle keeps no state, but a recent pg knows whether its connection is idle. */
+function hasEnded(drizzle: {
+  session?: { client?: { getTransactionStatus?(): string } };
+}): boolean {
+  return drizzle.session?.client?.getTransactionStatus?.() === 'I';
+}
+
 const DRIVERS: readonly Driver[] = [
   // Anything with `query` counts as pg, so wrappers work whatever else they have.
   {
@@ -48,7 +55,10 @@ const DRIVERS: readonly Driver[] = [
   },
   {
     method: 'selectDistinctOn',
-    mistake: (db) => !db.rollback && ["Drizzle's database", 'the argument of transaction()'],
+    mistake: (db) =>
+      db.rollback
+        ? hasEnded(db) && ['a transaction that has ended', 'an open one, and await the call']
+        : ["Drizzle's database", 'the argument of transaction()'],
     // `execute` also takes a text, but no parameters with it.
     run: (db, sql, value) =>
       call(db, 'execute', { getSQL: () => ({ toQuery: () => ({ sql, params: [value] }) }) }),
