@@ -21,6 +21,7 @@ from ._model import _checks
 from ._model._codecs import Codec, check_codec
 from ._model._job_fields import JobOptions
 from ._model._outbox_rows import NO_ROWS, insert_statement, to_rows
+from ._model._read_back import codec_for
 from ._model._specs import Item, make_spec, make_specs
 from ._model._typed_queue import D, TypedQueue
 
@@ -84,7 +85,7 @@ class Outbox(_Table):
 
         A TypeError or ValueError leaves the transaction usable. Other errors are the driver's.
         """
-        spec = make_spec(self._codec, data, options, trace_attributes())
+        spec = make_spec(codec_for(queue, self._codec), data, options, trace_attributes())
         self._write(connection, to_rows(queue, [spec]))
 
     def enqueue_many(
@@ -95,7 +96,7 @@ class Outbox(_Table):
         **options: Unpack[JobOptions],
     ) -> None:
         """Adds a job for each item, in order and with one statement. See Client.enqueue_many."""
-        specs = make_specs(self._codec, items, options, trace_attributes())
+        specs = make_specs(codec_for(queue, self._codec), items, options, trace_attributes())
         self._write(connection, to_rows(queue, specs))
 
     def _write(self, connection: Any, rows: str) -> None:
@@ -126,7 +127,7 @@ class AsyncOutbox(_Table):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, None]:
         """See Outbox.enqueue."""
-        spec = make_spec(self._codec, data, options, trace_attributes())
+        spec = make_spec(codec_for(queue, self._codec), data, options, trace_attributes())
         return self._write(connection, to_rows(queue, [spec]))
 
     @_at_once
@@ -138,7 +139,7 @@ class AsyncOutbox(_Table):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, None]:
         """See Outbox.enqueue_many."""
-        specs = make_specs(self._codec, items, options, trace_attributes())
+        specs = make_specs(codec_for(queue, self._codec), items, options, trace_attributes())
         return self._write(connection, to_rows(queue, specs))
 
     async def _write(self, connection: Any, rows: str) -> None:

@@ -15,6 +15,7 @@ import pydantic
 from holdfast_queue import DataMismatch, TypedJson, TypedQueue
 from holdfast_queue._model._codecs import PLAIN_JSON
 from holdfast_queue._model._declared import as_declared
+from holdfast_queue._model._read_back import codec_for
 
 T = TypeVar("T")
 UserId = NewType("UserId", UUID)
@@ -86,7 +87,8 @@ class DeclaredTest(unittest.TestCase):
         for codec in (PLAIN_JSON, TypedJson()):
             for kind, value in cases:
                 with self.subTest(kind=kind, codec=codec):
-                    got = as_declared(codec.decode(codec.encode(Box(value))), Box[kind], "data")
+                    body = codec_for(TypedQueue("q", Box[kind]), codec).encode(Box(value))
+                    got = as_declared(codec.decode(body), Box[kind], "data")
                     self.assertEqual(repr(got.it), repr(value))
 
     def test_a_mismatch_names_its_field(self) -> None:
@@ -112,6 +114,23 @@ class DeclaredTest(unittest.TestCase):
                 with self.assertRaises(DataMismatch) as raised:
                     as_declared(value, kind, "data")
                 self.assertIn(message, str(raised.exception))
+
+    def test_a_typed_queue_rejects_what_its_worker_would_not_get(self) -> None:
+        longer = pydantic.create_model("Longer", __base__=Model, note=(str, ""))
+        holder = pydantic.create_model("Holder", it=(Model, ...))
+        for kind, value, message in [
+            (Box[int], Box("5"), "data.it must be int, not str"),
+            (Opened, Opened(datetime(2027, 1, 5)), "data.day "),
+            (Opened, b"\xff", "data is bytes|not bytes"),
+            (Union[Opened, Closed], Closed(DAY), "data fits both"),
+            (Opened, {"day": "2027-01-05", "dya": 1}, "data.dya would be lost"),
+            (list[Opened], [Opened(DAY), Tree(DAY)], r"data\[1\].parts would be lost"),
+            (dict[str, Box[Opened]], {"a": Box(Tree(DAY))}, r"data\['a'\].it.parts would be"),
+            (holder, holder(it=longer(ID=ID)), "data.it.note would be lost"),
+        ]:
+            for codec in (PLAIN_JSON, TypedJson()):
+                with self.subTest(message), self.assertRaisesRegex(DataMismatch, message):
+                    codec_for(TypedQueue("q", kind), codec).encode(value)
 
     def test_producers_may_be_older_or_newer(self) -> None:
         self.assertEqual(as_declared({"day": "2027-01-05", "new": 1}, Tree, "data"), Tree(DAY))

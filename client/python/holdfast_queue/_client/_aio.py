@@ -142,7 +142,7 @@ class AsyncClient(AsyncCalls):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, int]:
         """See Client.enqueue."""
-        return self._id(queue, self.sync._spec(data, options), self.sync._limit(timeout))
+        return self._id(queue, self.sync._spec(data, options, queue), self.sync._limit(timeout))
 
     @_at_once
     def enqueue_with_result(
@@ -154,7 +154,7 @@ class AsyncClient(AsyncCalls):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, EnqueueResult]:
         """See Client.enqueue_with_result."""
-        return self._result(queue, self.sync._spec(data, options), self.sync._limit(timeout))
+        return self._result(queue, self.sync._spec(data, options, queue), self.sync._limit(timeout))
 
     @_at_once
     def enqueue_pending(
@@ -166,7 +166,7 @@ class AsyncClient(AsyncCalls):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, AsyncPendingJob]:
         """See Client.enqueue_pending. If the task is cancelled meanwhile, so is the job."""
-        spec, limit = self.sync._spec(data, options), self.sync._limit(timeout)
+        spec, limit = self.sync._spec(data, options, queue), self.sync._limit(timeout)
         return add_pending_async(self.sync, text(queue, "queue"), spec, limit)
 
     @_at_once
@@ -179,7 +179,7 @@ class AsyncClient(AsyncCalls):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, list[int]]:
         """See Client.enqueue_many."""
-        specs, limit = self.sync._specs(items, options), self.sync._limit(timeout)
+        specs, limit = self.sync._specs(items, options, queue), self.sync._limit(timeout)
         return asyncio.to_thread(self.sync._ids, queue, specs, limit)
 
     @_at_once
@@ -192,7 +192,7 @@ class AsyncClient(AsyncCalls):
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, list[EnqueueResult]]:
         """See Client.enqueue_many_with_results."""
-        specs, limit = self.sync._specs(items, options), self.sync._limit(timeout)
+        specs, limit = self.sync._specs(items, options, queue), self.sync._limit(timeout)
         return asyncio.to_thread(self.sync._results, queue, specs, limit)
 
     @_at_once
@@ -207,7 +207,7 @@ class AsyncClient(AsyncCalls):
     ) -> Coroutine[Any, Any, R]:
         """See Client.enqueue_and_wait and wait_for_job."""
         wait = self.sync._wait(timeout, on_progress)
-        return self._add_and_wait(wait, queue, *self.sync._awaited_spec(wait, data, options))
+        return self._add_and_wait(wait, queue, *self.sync._awaited_spec(wait, queue, data, options))
 
     async def wait_for_job(
         self,

@@ -9,6 +9,7 @@ from typing import Any
 from .._job._follow_ups import FollowUp, to_message
 from .._model._checks import Group, flag, group_name, optional_text, text
 from .._model._durations import Duration, span
+from .._model._read_back import codec_for
 from .._model._workflow_info import BatchInfo, to_batch_info
 from ._batch import Batch
 from ._interfaces import Caller
@@ -38,7 +39,7 @@ def batch(
     if flag(strict, "strict"):
         options["strict"] = True
     key = to_key(queue, uuid.uuid4() if name is None else name)
-    return Batch(client.call, client.codec, options=options, **key)
+    return Batch(client.call, codec_for(queue, client.codec), options=options, **key)
 
 
 def list_batches(client: Caller, queue: str, *, only_running: bool) -> Iterator[BatchInfo]:

@@ -56,6 +56,7 @@ from .._model._matches import Match
 from .._model._option_kinds import RateLimit
 from .._model._option_table import QueueInfo, QueueOptions
 from .._model._protocol import METHODS
+from .._model._read_back import codec_for
 from .._model._retry_policy import (
     RetryPolicy,
 )
@@ -289,7 +290,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         **options: Unpack[JobOptions],
     ) -> EnqueueResult:
         """Like enqueue, and also tells whether the job was a duplicate."""
-        return self._add(queue, self._spec(data, options), self._limit(timeout))
+        return self._add(queue, self._spec(data, options, queue), self._limit(timeout))
 
     def _add(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
         self._follow_gevent()
@@ -314,7 +315,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         If this raises an error, roll the transaction back. Requires feature level 8.
         """
-        spec, limit = self._spec(data, options), self._limit(timeout)
+        spec, limit = self._spec(data, options, queue), self._limit(timeout)
         return add_pending(self, text(queue, "queue"), spec, limit)
 
     def enqueue_and_wait(
@@ -334,7 +335,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """
         _checks.plain_function(on_progress, "on_progress")
         wait = self._wait(timeout, on_progress)
-        added = self._add(queue, *self._awaited_spec(wait, data, options))
+        added = self._add(queue, *self._awaited_spec(wait, queue, data, options))
         note_wait(text(queue, "queue"))
         result = _steps.run(wait.for_result({"job_id": added.id}, enqueued=True))
         return cast(R, as_declared(result, result_type(queue), "result"))
@@ -343,9 +344,11 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         self._follow_gevent()
         return Wait(self._watcher, self.codec, timeout, on_progress)
 
-    def _awaited_spec(self, wait: Wait, data: Any, options: JobOptions) -> tuple[Any, float]:
+    def _awaited_spec(
+        self, wait: Wait, queue: object, data: Any, options: JobOptions
+    ) -> tuple[Any, float]:
         """Returns a job whose record outlasts the wait, and the time limit of its enqueue."""
-        spec = self._spec(data, options)
+        spec = self._spec(data, options, queue)
         length = 0 if wait.timeout == float("inf") else min(wait.timeout, KEEP_MAX_S)
         keep = to_proto(max(KEEP_S, length, from_proto(spec.keep_finished)))
         spec.keep_finished.seconds, spec.keep_finished.nanos = keep["seconds"], keep["nanos"]
@@ -367,7 +370,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         One dedup_key for several items is rejected, unless they replace each other.
         """
-        return self._ids(queue, self._specs(items, options), self._limit(timeout))
+        return self._ids(queue, self._specs(items, options, queue), self._limit(timeout))
 
     def enqueue_many_with_results(
         self,
@@ -378,7 +381,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         **options: Unpack[JobOptions],
     ) -> list[EnqueueResult]:
         """Like enqueue_many, with an EnqueueResult in place of each id."""
-        return self._results(queue, self._specs(items, options), self._limit(timeout))
+        return self._results(queue, self._specs(items, options, queue), self._limit(timeout))
 
     def _ids(self, queue: Any, specs: list[Any], limit: float) -> list[int]:
         try:
@@ -420,13 +423,13 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         It waits only while 10,000 jobs or 64 MiB are unanswered. When the process exits, it waits
         5 s for the answers; call close() to be sure. Like enqueue_many, it sends jobs in batches.
         """
-        return self._submit(queue, self._spec(data, options), self._limit(timeout))
+        return self._submit(queue, self._spec(data, options, queue), self._limit(timeout))
 
-    def _spec(self, data: Any, options: JobOptions) -> Any:
-        return _specs.make_spec(self.codec, data, options, trace_attributes())
+    def _spec(self, data: Any, options: JobOptions, queue: object = None) -> Any:
+        return _specs.make_spec(codec_for(queue, self.codec), data, options, trace_attributes())
 
-    def _specs(self, items: Iterable[Any], options: JobOptions) -> list[Any]:
-        return _specs.make_specs(self.codec, items, options, trace_attributes())
+    def _specs(self, items: Iterable[Any], options: JobOptions, queue: object = None) -> list[Any]:
+        return _specs.make_specs(codec_for(queue, self.codec), items, options, trace_attributes())
 
     def _submit(self, queue: Any, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         self._follow_gevent()

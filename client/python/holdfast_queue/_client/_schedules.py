@@ -11,6 +11,7 @@ from .._model._checks import flag, one_of, optional_text, text, whole
 from .._model._durations import Duration, from_proto, moment, span, time_of, to_proto
 from .._model._errors import too_old
 from .._model._job_fields import JobOptions
+from .._model._read_back import codec_for
 from .._model._specs import make_spec
 from ._interfaces import Caller
 
@@ -97,7 +98,7 @@ def put_schedule(
         "PutSchedule",
         **to_key(queue, name),
         timing=_timing(cron, time_zone, every, start),
-        job=make_spec(client.codec, data, options, {}),
+        job=make_spec(codec_for(queue, client.codec), data, options, {}),
         missed=one_of(missed, "missed", _MISSED),
         no_overlap=flag(no_overlap, "no_overlap"),
     )

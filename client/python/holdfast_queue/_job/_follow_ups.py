@@ -10,6 +10,7 @@ from .._model._codecs import Codec
 from .._model._job_fields import JobOptions
 from .._model._limits import FOLLOW_UPS_MAX
 from .._model._protocol import messages
+from .._model._read_back import codec_for
 from .._model._specs import Item, make_spec
 from .._model._typed_queue import D, TypedQueue
 from ._results import NONE, Result, lost_result
@@ -37,6 +38,7 @@ class FollowUp:
         **options: Unpack[JobOptions],
     ) -> None:
         self.queue = _checks.text(queue, "queue")
+        self._declared = queue
         self.data: Any = data
         self.join_batch = _checks.flag(join_batch, "join_batch")
         self.options = options
@@ -45,6 +47,7 @@ class FollowUp:
 def to_message(follow_up: object, name: str, codec: Codec) -> Any:
     if not isinstance(follow_up, FollowUp):
         raise _checks.wrong_type(name, follow_up, "a FollowUp(queue, data)")
+    codec = codec_for(follow_up._declared, codec)
     spec = make_spec(codec, follow_up.data, follow_up.options, trace_attributes())
     return messages.FollowUp(queue=follow_up.queue, job=spec, join_batch=follow_up.join_batch)
 

@@ -21,6 +21,7 @@ from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from .._model._job_rules import check_job, check_queue
 from .._model._limits import BATCH_JOB_BYTES_MAX
+from .._model._read_back import codec_for
 from .._model._specs import Item, make_spec, make_specs
 from .._model._typed_queue import D, J, R, TypedQueue, checked_type, result_type
 from .._model._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
@@ -233,14 +234,14 @@ class Job(Generic[J]):
         If the handler returns without asking for the result of a failed call, the job is buried.
         If it raises an error or an outcome, the calls that were not sent yet are dropped.
         """
-        flow = self._workflow("job.call")
+        flow, codec = self._workflow("job.call"), codec_for(queue, self._codec)
         kind, queue = result_type(queue), queue.name if isinstance(queue, TypedQueue) else queue
         is_plain = timeout is None and type(queue) is str and (name is None or type(name) is str)
         if is_plain and (handle := flow.finished_call(self, queue, data, name)):
             return handle._returning(kind)
         if timeout is not None:
             flow.run.require_waits("the timeout of a call")
-        codec, own, trace = self._codec, self._inherited(options), trace_attributes()
+        own, trace = self._inherited(options), trace_attributes()
         order = Order.of(
             queue, [data], lambda one: [make_spec(codec, one[0], own, trace)], name, on_failure
         )
@@ -275,7 +276,8 @@ class Job(Generic[J]):
             flow.run.require_waits("the concurrency of a map")
         if isinstance(items, Mapping):
             warnings.warn("items is a dict, so only its keys become jobs", stacklevel=2)
-        codec, own, trace = self._codec, self._inherited(options), trace_attributes()
+        own, trace = self._inherited(options), trace_attributes()
+        codec = codec_for(queue, self._codec)
         listed = list(_checks.several(items, "items"))
         order = Order.of(
             queue, listed, lambda some: make_specs(codec, some, own, trace), name, on_failure

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import _checks
 from ._codecs import Codec, encode
+from ._declared import DataMismatch
 from ._durations import to_proto
 from ._job_fields import CONVERSIONS, JobOptions
 from ._protocol import messages
@@ -88,6 +89,6 @@ def make_specs(
         try:
             specs.append(_spec(codec, data, _merged(common, own), trace))
         except (TypeError, ValueError) as error:
-            kind = TypeError if isinstance(error, TypeError) else ValueError
+            kind = next(k for k in (TypeError, DataMismatch, ValueError) if isinstance(error, k))
             raise kind(f"items[{index}]: {error}. No job was added") from error
     return specs

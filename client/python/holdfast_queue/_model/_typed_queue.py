@@ -35,6 +35,8 @@ class TypedQueue(_Name, Generic[D, R]):
     Pass it in place of the name. Handlers then get a Bill, enqueue_and_wait, job.call and job.map
     return receipts, and a type checker verifies both ends. For calls without data, pass its `name`.
     For a union, also annotate the variable, as in `EVENTS: TypedQueue[Paid | Sent]`.
+
+    With a built-in codec, an enqueue raises DataMismatch unless the worker can read all its data.
     """
 
     name: str

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
 from holdfast_queue import AsyncClient, DataMismatch, FakeHoldfast, Job, TypedQueue, Worker
+from holdfast_queue.outbox import Outbox
 
 if TYPE_CHECKING:
     from fractions import Fraction
@@ -71,6 +72,21 @@ class TypedTest(NodeTest):
                 self.assertIn("data.due is missing", self.failure(bad).message)
             wait_until(lambda: len(seen) == 2)
         self.assertEqual([job.data for job in seen], [BILL, BILL])
+
+    def test_each_way_to_add_a_job_rejects_a_mismatch(self) -> None:
+        hf, aio, queue = self.hf, AsyncClient(self.hf), TypedQueue(f"{self.queue}.to", Bill)
+
+        def rejects(*ways: Any) -> None:
+            for add in ways:
+                with self.assertRaisesRegex(DataMismatch, "data must be Bill"):
+                    asyncio.run(add(queue, [1]))  # A blocking call raises before this runs.
+
+        for one in (hf, aio):
+            rejects(one.enqueue, one.enqueue_many, one.enqueue_pending, one.enqueue_and_wait)
+        rejects(hf.submit, lambda to, data: hf.batch(to).add(data))
+        rejects(functools.partial(Outbox().enqueue, None))
+        self.work(lambda job: rejects(job.call, job.map, job.follow_up), max_attempts=1)
+        self.assertIsNone(self.result(self.queue))
 
     def test_steps_and_children_keep_their_types_in_replays(self) -> None:
         child = TypedQueue(f"{self.queue}.child", Bill, date)
