@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace holdfast::testing {
 namespace {
@@ -150,13 +151,30 @@ std::vector<Violation> CheckGiveBacksLeaveNoTrace(const Observations& seen) {
   return violations;
 }
 
+std::vector<Violation> CheckTransactions(const Observations& seen) {
+  std::vector<Violation> violations;
+  const auto expect = [&violations](const char* what, const std::vector<uint64_t>& actual,
+                                    const std::vector<uint64_t>& right) {
+    if (actual == right) return;
+    violations.push_back(
+        {kTransactionRule, absl::StrCat(what, ": jobs [", absl::StrJoin(actual, ", "),
+                                        "] instead of [", absl::StrJoin(right, ", "), "]")});
+  };
+  for (const TransactionRound& round : seen.transactions) {
+    expect("ready before the commit", round.ready_while_open, {round.abandoned});
+    expect("ready at the end", round.ready_at_end, {round.abandoned, round.committed});
+    expect("delayed at the end", round.delayed_at_end, {});
+  }
+  return violations;
+}
+
 std::vector<Violation> CheckFeatures(const Observations& seen, const CheckedRate& rate) {
   std::vector<Violation> all;
   for (const std::vector<Violation>& found :
        {CheckStreamOrder(seen), CheckRevokedStreamsGetNothing(seen),
         CheckRevocationsChargeNothing(seen), CheckTicksEnqueueOnce(seen),
         CheckKeptWithinRate(seen, rate), CheckOneLiveJobPerKey(seen),
-        CheckGiveBacksLeaveNoTrace(seen)}) {
+        CheckGiveBacksLeaveNoTrace(seen), CheckTransactions(seen)}) {
     all.insert(all.end(), found.begin(), found.end());
   }
   return all;

@@ -24,6 +24,7 @@ inline constexpr char kTickRule[] = "a tick enqueues one job";
 inline constexpr char kRateRule[] = "hand-outs stay within the rate";
 inline constexpr char kUniqueKeyRule[] = "a unique key has one live job";
 inline constexpr char kGiveBackRule[] = "a given-back hand-out leaves no trace";
+inline constexpr char kTransactionRule[] = "a pending job follows its transaction";
 inline constexpr char kStrandedRule[] = "no job is stranded";
 inline constexpr char kChargedRule[] = "a job pays only for its own failures";
 
@@ -51,6 +52,8 @@ std::vector<Violation> CheckKeptWithinRate(const Observations& seen, const Check
 std::vector<Violation> CheckOneLiveJobPerKey(const Observations& seen);
 // A job that was given back has no attempt and no charge, and still has its key.
 std::vector<Violation> CheckGiveBacksLeaveNoTrace(const Observations& seen);
+// Only a release or a timeout makes a pending job ready, and a cancel leaves neither job nor key.
+std::vector<Violation> CheckTransactions(const Observations& seen);
 // All of the above.
 std::vector<Violation> CheckFeatures(const Observations& seen, const CheckedRate& rate);
 

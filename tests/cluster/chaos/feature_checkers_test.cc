@@ -47,6 +47,17 @@ TEST(FeatureCheckers, RevokedStreamMayGetOnlyJobsFromBeforeTheDeadline) {
   EXPECT_EQ(BrokenBy(seen), RuleNames{kRevokedStreamRule});
 }
 
+TEST(FeatureCheckers, PendingJobsMustFollowTheirTransactions) {
+  Observations seen;
+  seen.transactions = {
+      {.committed = 2, .abandoned = 3, .ready_while_open = {3}, .ready_at_end = {3, 2}}};
+  EXPECT_EQ(BrokenBy(seen), RuleNames{});
+  seen.transactions[0].ready_while_open = {2, 3};
+  seen.transactions[0].ready_at_end = {3};
+  seen.transactions[0].delayed_at_end = {1};
+  EXPECT_EQ(BrokenBy(seen), RuleNames(3, kTransactionRule));
+}
+
 TEST(FeatureCheckers, LossIsBlamedOnRevocationOnlyWithoutAnotherCause) {
   Observations seen;
   seen.token_streams[1] = {.token_name = "old", .ended_unauthenticated = true};

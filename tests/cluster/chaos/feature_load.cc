@@ -14,6 +14,7 @@
 #include "tests/cluster/chaos/give_backs.h"
 #include "tests/cluster/chaos/leftovers.h"
 #include "tests/cluster/chaos/ordered_producer.h"
+#include "tests/cluster/chaos/transactions.h"
 
 namespace holdfast::testing {
 namespace {
@@ -41,6 +42,7 @@ std::map<std::string, uint64_t> CountCheckedCases(const Observations& seen) {
           {"ticks", seen.ticks.size()},
           {"hand-outs kept under a rate", seen.kept.size()},
           {"jobs with a unique key", seen.delete_sent_micros.size()},
+          {"rounds of transactions", seen.transactions.size()},
           {"keys given back", seen.given_back.size()}};
 }
 
@@ -61,6 +63,7 @@ absl::Status FeatureLoad::Start() {
   StartRounds(absl::Milliseconds(100),
               [this] { return RunRateRound(kRatedQueue, &client_, &log_); });
   StartRounds(absl::Milliseconds(500), [this] { return RunWaitingKeyRound(&client_, &log_); });
+  StartRounds(absl::Milliseconds(50), [this] { return RunTransactionRound(&client_, &log_); });
   return absl::OkStatus();
 }
 

@@ -65,6 +65,16 @@ struct GivenBackJob {
   bool has_key = true;
 };
 
+// Three pending jobs of one group, alone in their queue. The last is abandoned. After its timeout,
+// the first is cancelled, and the second, which has the same key, is released. All are job ids.
+struct TransactionRound {
+  uint64_t committed = 0;
+  uint64_t abandoned = 0;
+  std::vector<uint64_t> ready_while_open = {};
+  std::vector<uint64_t> ready_at_end = {};
+  std::vector<uint64_t> delayed_at_end = {};
+};
+
 // A job that is reserved or buried after all workers have settled their jobs and left.
 struct LeftoverJob {
   std::string queue = {};
@@ -84,6 +94,7 @@ struct Observations {
   std::vector<KeySighting> key_sightings;
   std::map<uint64_t, int64_t> delete_sent_micros;  // by id of a job with a key: the first try
   std::vector<GivenBackJob> given_back;
+  std::vector<TransactionRound> transactions;
   // The last two are filled only in runs with one attempt per job.
   std::vector<LeftoverJob> leftovers;
   std::map<std::string, uint64_t> expired_leases;  // by queue

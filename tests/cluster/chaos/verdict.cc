@@ -80,6 +80,7 @@ RuleRows RulesCheckedIn(const Verdict& verdict) {
                                {"ticks with two jobs", kTickRule},
                                {"bursts above the rate", kRateRule},
                                {"twins of a unique job", kUniqueKeyRule},
+                               {"pending jobs early, lost or left", kTransactionRule},
                                {"give-backs that left a trace", kGiveBackRule}});
   }
   if (verdict.checked.contains(kGroupJobsChecked)) {
