@@ -50,6 +50,7 @@ holdfast_package(
         "tables/globals.h",
         "tables/job_changes.h",
         "tables/notices.h",
+        "tables/pending_queues.h",
         "tables/purged_sets.h",
         "tables/queues.h",
         "tables/request_share.h",

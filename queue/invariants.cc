@@ -251,6 +251,7 @@ void Machine::CheckInvariants() const {
   tables.queues.table().ForEach([&](const QueueState& queue) {
     CheckJobsOf(queue, tables.jobs);
     CheckQueue(queue);
+    CHECK_LE(tables.pending.checks().Earliest(), queue.record.flow->pending_check);
     CheckBucketOf(queue.record, now());
   });
   CheckPurged(tables);

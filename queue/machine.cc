@@ -105,7 +105,7 @@ bool MachineParts::IsJobKnown(JobId id) const {
 }
 
 LogTime MachineParts::NextDeadline() const {
-  return std::min(NextCollection(), tables.queues.pending_checks().Earliest());
+  return std::min(NextCollection(), tables.pending.checks().Earliest());
 }
 
 LogTime MachineParts::NextCollection() const {

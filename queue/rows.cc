@@ -64,6 +64,7 @@ void ReportPurged(PurgedSets* purged, ChangeSink* sink) {
 void Machine::Restore(const QueueRecord& record) {
   QueueState* queue = parts_->tables.queues.Restore(record);
   parts_->retimings.Restore(record);
+  parts_->tables.pending.Restore(record);
   // Hand-outs and expiring leases are what comes first after a restart.
   for (const SetKind kind : {SetKind::kReady, SetKind::kReserved}) {
     PagedSet* set = queue->FindSet(kind);

@@ -19,15 +19,14 @@ namespace holdfast {
 namespace {
 
 // A delayed job enters its queue's counts, or with `times` -1 leaves them.
-void CountWaitingJob(const Job& job, int times, QueueState* state, Queues* queues) {
-  QueueRecord* const queue = &state->record;
+void CountWaitingJob(const Job& job, int times, QueueRecord* queue, PendingQueues* pending) {
   const auto step = static_cast<uint64_t>(times);
   if (IsSuspended(job)) queue->flow.Mutable().suspended += step;
   if (HasWakeTime(job)) queue->flow.Mutable().timed += step;
   if (IsSetAside(job)) queue->flow.Mutable().set_aside += step;
   if (!IsPending(job)) return;
-  queues->SetPendingJobs(state, queue->flow->pending + step,
-                         std::min(queue->flow->pending_check, PendingUntil(job)));
+  pending->Set(queue->flow->pending + step, std::min(queue->flow->pending_check, PendingUntil(job)),
+               queue);
 }
 
 // A key is unique only within its queue, so a lane without a source queue holds none.
@@ -81,7 +80,7 @@ void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
     if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
   }
   if (queue->groups != nullptr) groups_->Leave(queue, job);
-  if (job.state == JobState::kDelayed) CountWaitingJob(job, -1, queue, &tables_->queues);
+  if (job.state == JobState::kDelayed) CountWaitingJob(job, -1, &queue->record, &tables_->pending);
   if (job.awaits_outbox) {  // last, because the job's places depend on it
     node->job.awaits_outbox = false;
     tables_->queues.SetWaitingLetters(queue, queue->record.flow->waiting_letters - 1);
@@ -107,7 +106,7 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
   }
   if (job.state == JobState::kReserved || job.state == JobState::kDelayed) {
     tables_->queues.LowerDeadline(queue, job.due);
-    if (job.state == JobState::kDelayed) CountWaitingJob(job, 1, queue, &tables_->queues);
+    if (job.state == JobState::kDelayed) CountWaitingJob(job, 1, &queue->record, &tables_->pending);
   }
   if (job.state == JobState::kReady) tables_->queues.Wake(queue);
   if (queue->groups != nullptr) groups_->Enter(queue, job);
@@ -167,12 +166,6 @@ void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
 void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
   if (due <= globals_->now()) return MakeReady(queue, node);
   SetUnreserved(JobState::kDelayed, BuriedReason::kNone, due, &node->job);
-  Link(queue, node);
-}
-
-void Lifecycle::MakeReadyAtBack(QueueState* queue, JobNode* node) {
-  SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
-  SendToBack(globals_->DrawJobId().value(), &node->job);
   Link(queue, node);
 }
 
@@ -399,6 +392,9 @@ void Lifecycle::EndAll(QueueState* queue, JobState state) {
   const SetRef ref = queue->ref(static_cast<SetKind>(state));
   queue->record.total_deleted += set.total();
   tables_->queues.UncountAll(queue, state);
+  if (state == JobState::kDelayed && queue->record.flow->pending > 0) {
+    tables_->pending.Set(0, LogTime::Never(), &queue->record);
+  }
   windows_->Release(queue, set.hot());
   tables_->purged.AddJobs(ref, std::exchange(set, PagedSet()));
   // From here on the jobs are of an older epoch than their queue's, which is how FindOwner knows

@@ -115,8 +115,6 @@ class Lifecycle {
   void MakeReadyUndelivered(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
   void MakeReadyAt(QueueState* queue, JobNode* node, LogTime due);
-  // Ready, behind all ready jobs of its priority (back_places.h).
-  void MakeReadyAtBack(QueueState* queue, JobNode* node);
   void Bury(QueueState* queue, JobNode* node, BuriedReason reason);
   // After a failure, which is counted already: ready, delayed or buried by the queue's retry
   // policy.

@@ -43,14 +43,20 @@ ItemOutcome ReleasePending(QueueState* queue, JobNode* node, ReleasedBy by, Mach
   Lifecycle& lifecycle = machine->lifecycle;
   Job& job = node->job;
   const std::string parked = ParkedKeyOf(*queue, job);
-  const JobSpec spec = SpecAtRelease(job, parked);
-  const bool has_key = !spec.dedup_key.empty();
-  const KeyOwner owner = has_key ? FindKeyOwner(queue, spec, Joins::kNoBatch, machine) : KeyOwner();
-  // A dead producer's job must not undo a later edit.
-  const bool is_outdated = by == ReleasedBy::kTimeout && owner.id > job.id;
-  if (owner.id != JobId() && (!owner.is_replaced || is_outdated)) {
+  JobSpec spec = SpecAtRelease(job, parked);
+  KeyOwner owner =
+      spec.dedup_key.empty() ? KeyOwner() : FindKeyOwner(queue, spec, Joins::kNoBatch, machine);
+  const bool has_timed_out = by == ReleasedBy::kTimeout;
+  const bool is_outdated = owner.id > job.id;
+  if (owner.id != JobId() && (!owner.is_replaced || (has_timed_out && is_outdated))) {
     lifecycle.Finish(queue, node, {.ending = Ending::kReplaced, .successor = owner.id});
     return RepeatOf(queue, spec, owner, machine);
+  }
+  // A timeout may follow a rollback, and a release may be late. Neither may cost a committed job,
+  // so this one runs without its key.
+  if (has_timed_out || is_outdated) {
+    owner = {};
+    spec = {};
   }
   // The other jobs change while this one is linked, so that its group and queue never look empty.
   const Job replaced = owner.is_replaced ? owner.node->job : Job();
@@ -64,11 +70,15 @@ ItemOutcome ReleasePending(QueueState* queue, JobNode* node, ReleasedBy by, Mach
   if (owner.is_replaced) InheritFromReplaced(replaced, spec.max_delay, &job);
   const LogTime due = job.created + job.delay;
   if (HasGroup(job) && due <= machine->now() && !MutantIs(Mutant::kReleasedJobPassesGroup)) {
-    lifecycle.MakeReadyAtBack(queue, node);
+    job.state = JobState::kReady;
+    job.charged = LogTime();
+    job.current_lease = LogDuration();
+    SendToBack(machine->globals.DrawJobId().value(), &job);
+    lifecycle.Link(queue, node);
   } else {
     lifecycle.MakeReadyAt(queue, node, due);
   }
-  if (has_key) TakeDedupKey(queue, spec, job, machine);
+  if (!spec.dedup_key.empty()) TakeDedupKey(queue, spec, job, machine);
   return {.state = job.state,
           .job = job.id,
           .due = job.state == JobState::kDelayed ? due : LogTime(),
@@ -149,7 +159,7 @@ void NeedRelease(JobId id, LogTime now, const MachineParts& machine, Needs* need
 
 QueueState* FindQueueWithTimeouts(const ExpireCommand& command, LogTime now,
                                   const MachineParts& machine) {
-  const Deadlines& checks = machine.tables.queues.pending_checks();
+  const Deadlines& checks = machine.tables.pending.checks();
   if (checks.size() == 0 || checks.Earliest() > now) return nullptr;
   if (command.order == DueOrder::kNewestFirst &&
       (machine.NextCollection() <= now || machine.HasGarbage())) {
@@ -169,8 +179,7 @@ void NeedTimeouts(const QueueState& queue, uint32_t max, LogTime now, const Mach
 
 uint64_t ReleaseTimedOut(QueueState* queue, uint32_t max, MachineParts* machine) {
   const PendingTimeouts due = FirstTimeouts(*queue, max, machine->now());
-  Queues& queues = machine->tables.queues;
-  queues.MarkChanged(queue);
+  machine->tables.queues.MarkChanged(queue);
   for (const JobId id : due.jobs) {
     JobNode* const node = machine->tables.jobs.Find(id);
     // Only a delay that no frontend accepts puts another job among them.
@@ -178,7 +187,7 @@ uint64_t ReleaseTimedOut(QueueState* queue, uint32_t max, MachineParts* machine)
       continue;
     ReleasePending(queue, node, ReleasedBy::kTimeout, machine);
   }
-  queues.SetPendingJobs(queue, queue->record.flow->pending, due.next);
+  machine->tables.pending.Set(queue->record.flow->pending, due.next, &queue->record);
   return due.jobs.size();
 }
 

@@ -41,7 +41,6 @@ QueueState* Queues::Restore(const QueueRecord& record) {
     queue->groups = std::make_unique<QueueGroups>(QueueGroups::Cold(*record.groups));
   }
   deadlines_.Move(record.id, LogTime::Never(), record.deadline);
-  pending_checks_.Move(record.id, LogTime::Never(), record.flow->pending_check);
   queue->record_hash = HashOf(record);
   drained_hash_ += queue->record_hash;
   return queue;
@@ -87,14 +86,6 @@ void Queues::SetWaitingLetters(QueueState* queue, uint64_t letters) {
   }
 }
 
-void Queues::SetPendingJobs(QueueState* queue, uint64_t jobs, LogTime check) {
-  QueueFlow& flow = queue->record.flow.Mutable();
-  if (jobs == 0) check = LogTime::Never();
-  pending_checks_.Move(queue->record.id, flow.pending_check, check);
-  flow.pending = jobs;
-  flow.pending_check = check;
-}
-
 void Queues::AssignTimes(QueueState* queue) {
   queue->times = &other_times_;
   if (own_times_.size() >= kTimedQueuesMax) return;
@@ -125,7 +116,6 @@ void Queues::UncountAll(QueueState* queue, JobState state) {
   if (state == JobState::kDelayed && HasFlow(record)) {
     QueueFlow& flow = record.flow.Mutable();
     flow.suspended = flow.timed = flow.set_aside = 0;
-    SetPendingJobs(queue, 0, LogTime::Never());
   }
 }
 
@@ -176,7 +166,6 @@ void Queues::CheckInvariants() const {
   uint64_t finished = 0;
   table_.ForEach([&](const QueueState& queue) {
     urgent += queue.record.urgent;
-    CHECK_LE(pending_checks_.Earliest(), queue.record.flow->pending_check);
     CHECK_EQ(queue.record.push != nullptr, push_queues_.contains(queue.record.id));
     CHECK_EQ(queue.record.flow->waiting_letters > 0, letter_queues_.contains(queue.record.id));
     if (IsHistory(queue.record)) finished += queue.live_jobs();

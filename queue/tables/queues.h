@@ -84,10 +84,6 @@ class Queues {
   // The queues that have any.
   const absl::btree_set<QueueId>& letter_queues() const { return letter_queues_; }
 
-  // Sets QueueFlow::pending and ::pending_check. REQUIRES: MarkChanged(queue).
-  void SetPendingJobs(QueueState* queue, uint64_t jobs, LogTime check);
-  const Deadlines& pending_checks() const { return pending_checks_; }
-
   // A job enters or leaves its state: counts and hashes. REQUIRES: MarkChanged(queue).
   void Count(QueueState* queue, const Job& job) {
     const int state = static_cast<int>(job.state);
@@ -150,7 +146,6 @@ class Queues {
 
   QueueTable table_;
   Deadlines deadlines_;
-  Deadlines pending_checks_;
   Totals totals_;
   absl::flat_hash_map<QueueId, std::unique_ptr<JobTimes>> own_times_;
   JobTimes other_times_;  // never read; it saves the others a test for each job

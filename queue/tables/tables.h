@@ -14,6 +14,7 @@
 #include "queue/tables/holder_table.h"
 #include "queue/tables/job_table.h"
 #include "queue/tables/paged_set.h"
+#include "queue/tables/pending_queues.h"
 #include "queue/tables/purged_sets.h"
 #include "queue/tables/queues.h"
 
@@ -23,6 +24,7 @@ struct Tables {
   JobTable jobs;
   GroupTable groups;
   Queues queues;
+  PendingQueues pending;
   HolderTable holders;
   PurgedSets purged;
   BatchTable batches;

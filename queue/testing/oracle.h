@@ -210,8 +210,8 @@ class Oracle {
 
   // oracle_pending.cc
   ItemOutcome AddPending(const JobSpec& spec, const PendingTerms& terms, QueueRecord* queue);
-  // It replaces no job with an id above `newest_replaced`.
-  ItemOutcome ReleasePending(JobId id, JobId newest_replaced);
+  enum class Commit : uint8_t { kCertain, kUnknown };
+  ItemOutcome ReleasePending(JobId id, Commit commit);
   void ReleaseTimedOut();
 
   static bool HasRelatives(const Job& job);

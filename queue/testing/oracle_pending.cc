@@ -35,14 +35,15 @@ ItemOutcome Oracle::AddPending(const JobSpec& spec, const PendingTerms& terms, Q
   return {.state = JobState::kDelayed, .job = job->id, .due = now_ + terms.timeout};
 }
 
-ItemOutcome Oracle::ReleasePending(JobId id, JobId newest_replaced) {
+ItemOutcome Oracle::ReleasePending(JobId id, Commit commit) {
   const JobSpec spec = pending_specs_.at(id);
   Job* const job = Find(id);
   const QueueRecord& queue = *QueueOf(*job);
   CollectPurgedOwner(spec, queue.id, BatchId());
   const Job* replaced = nullptr;
   std::optional<ItemOutcome> repeat = Repeat(spec, queue, BatchId(), &replaced);
-  if (replaced != nullptr && replaced->id > newest_replaced) {
+  const bool has_newer = replaced != nullptr && replaced->id > id;
+  if (has_newer && commit == Commit::kUnknown) {
     Find(replaced->id)->keep_seconds =
         std::max<uint32_t>(spec.keep_seconds, replaced->keep_seconds);
     repeat = Done(*replaced);
@@ -52,7 +53,8 @@ ItemOutcome Oracle::ReleasePending(JobId id, JobId newest_replaced) {
     Finish(id, Ending::kReplaced, {.successor = repeat->job});
     return *repeat;
   }
-  const bool replaces = replaced != nullptr;
+  const bool takes_key = !spec.dedup_key.empty() && commit == Commit::kCertain && !has_newer;
+  const bool replaces = takes_key && replaced != nullptr;
   if (replaces) {
     Use("released job replaces another");
     job->keep_seconds = std::max<uint32_t>(spec.keep_seconds, replaced->keep_seconds);
@@ -68,7 +70,7 @@ ItemOutcome Oracle::ReleasePending(JobId id, JobId newest_replaced) {
     Use("released job goes behind its group");
     job->due = LogTime::FromMicros(next_sequence_++ * shards_ + shard_.value());
   }
-  if (!spec.dedup_key.empty()) TakeKey(spec, queue, job);
+  if (takes_key) TakeKey(spec, queue, job);
   ItemOutcome item = Done(*job);
   item.replaced = replaces;
   return item;
@@ -82,7 +84,7 @@ Outcome Oracle::Do(const SettlePendingCommand& command) {
     if (job == nullptr || !IsPending(*job) || PendingTokenOf(*job) != token) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (command.action == PendingAction::kRelease) {
-      item = ReleasePending(id, JobId(kJobIdEnd));
+      item = ReleasePending(id, Commit::kCertain);
     } else if (command.action == PendingAction::kCancel) {
       Finish(id, Ending::kCancelled);
     } else {
@@ -101,7 +103,7 @@ void Oracle::ReleaseTimedOut() {
   }
   for (const auto& [until, id] : due) {
     Use("pending job times out");
-    ReleasePending(id, id);
+    ReleasePending(id, Commit::kUnknown);
   }
 }
 

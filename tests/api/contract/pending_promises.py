@@ -51,10 +51,10 @@ class Pending(Contract):
         self.assertEqual(seen.pending_until.seconds - seen.create_time.seconds, 60)
 
     @promise("EnqueuePendingRequest.timeout", "The server releases a job this long after")
-    def test_a_job_without_renewals_runs_and_takes_its_key(self) -> None:
+    def test_a_job_without_renewals_runs_but_takes_no_key(self) -> None:
         job = self.add(1, dedup_key="k")
         self.assertEqual(self.reserve()[0].id, job.job_id)
-        self.assertEqual(self.enqueue(dedup_key="k"), [job.job_id])
+        self.assertNotEqual(self.enqueue(dedup_key="k"), [job.job_id])
 
     @promise("PENDING_ACTION_RENEW", "the timeout starts again")
     def test_each_renewal_counts_despite_its_request_id(self) -> None:

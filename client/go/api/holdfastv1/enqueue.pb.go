@@ -34,7 +34,8 @@ const (
 	PendingAction_PENDING_ACTION_RENEW PendingAction = 1
 	// The transaction has committed. The dedup key takes effect as in an Enqueue at this moment. A
 	// duplicate finishes as REPLACED, with the earlier job as its successor. A job that becomes ready
-	// goes behind the ready jobs of its group.
+	// goes behind the ready jobs of its group. A job never replaces one with a higher id: both run,
+	// and that one keeps the key.
 	PendingAction_PENDING_ACTION_RELEASE PendingAction = 2
 	// The transaction has rolled back. The job finishes as CANCELLED, and leaves no dedup key.
 	PendingAction_PENDING_ACTION_CANCEL PendingAction = 3
@@ -717,7 +718,8 @@ type EnqueuePendingRequest struct {
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,9,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
 	// The server releases a job this long after its last renewal, because its transaction may have
-	// committed. Such a job never replaces one with a higher id. 1 s..1 h. Unset or 0: 60 s.
+	// committed. Such a job can be a duplicate, but takes no dedup key and replaces no job.
+	// 1 s..1 h. Unset or 0: 60 s.
 	Timeout       *durationpb.Duration `protobuf:"bytes,10,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1392,7 +1394,7 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x05 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
 	"batchState\x124\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xc2\x02\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xd4\x02\n" +
 	"\x15EnqueuePendingRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x14.holdfast.v1.JobSpecR\x04jobs\x12\x1d\n" +
@@ -1403,12 +1405,12 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
 	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\x123\n" +
 	"\atimeout\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xb6\x01\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\atimeoutJ\x04\b\x05\x10\x06J\x04\b\x06\x10\aJ\x04\b\b\x10\t\"\xbc\x01\n" +
 	"\x16EnqueuePendingResponse\x124\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.holdfast.v1.EnqueueResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
 	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12\x14\n" +
-	"\x05token\x18\x05 \x01(\x04R\x05token\"9\n" +
+	"\x05token\x18\x05 \x01(\x04R\x05tokenJ\x04\b\x03\x10\x04\"9\n" +
 	"\n" +
 	"PendingJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x14\n" +

@@ -1109,8 +1109,7 @@ type Job struct {
 	WakeAfter uint32 `protobuf:"varint,50,opt,name=wake_after,json=wakeAfter,proto3" json:"wake_after,omitempty"`
 	// The messages that its handler has not received, as far as a worker has reported that. 0..1000.
 	UnreadMessages uint32 `protobuf:"varint,51,opt,name=unread_messages,json=unreadMessages,proto3" json:"unread_messages,omitempty"`
-	// When the server releases it, unless its producer renews it first; see EnqueuePending. Its
-	// ready_time assumes that release. Unset: it is not pending.
+	// When the server releases it unless it is renewed; see EnqueuePending. Unset: it is not pending.
 	PendingUntil  *timestamppb.Timestamp `protobuf:"bytes,52,opt,name=pending_until,json=pendingUntil,proto3" json:"pending_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
