@@ -1,5 +1,6 @@
 // Builds the package into dist/: messages from the .proto files, the programs of the renewal thread
-// and of child processes as text, JavaScript with its types, and the entry point for ES modules.
+// and of child processes as text, the library as one file, its types and its entry points.
+// dist/modules/ has a file for each source. It is for tests of the internals, and is not packed.
 //
 //   node build.mjs        needs only the packages that `npm ci` installs
 
@@ -21,6 +22,7 @@ import { fileURLToPath } from 'node:url';
 const ROOT = dirname(fileURLToPath(import.meta.url));
 const GENERATED = join(ROOT, 'src/generated');
 const DIST = join(ROOT, 'dist');
+const MODULES = join(DIST, 'modules');
 const PROTOS = process.env.HOLDFAST_PROTOS ?? join(ROOT, '../../proto');
 const load = createRequire(import.meta.url);
 
@@ -75,17 +77,23 @@ function generateMessages() {
   }
 }
 
-/** A thread or a child process starts from text, so that a bundler need not know its file. */
-function embed(folder, name) {
+function bundle(entry, options = {}) {
   const { outputFiles } = load('esbuild').buildSync({
     absWorkingDir: ROOT,
-    entryPoints: [`src/${folder}/${name}.ts`],
+    entryPoints: [entry],
     bundle: true,
     platform: 'node',
     target: 'node18',
     write: false,
+    ...options,
   });
-  const text = `export const ${name.toUpperCase()}: string = ${JSON.stringify(outputFiles[0].text)};\n`;
+  return outputFiles[0].text;
+}
+
+/** A thread or a child process starts from text, so that a bundler need not know its file. */
+function embed(folder, name) {
+  const source = JSON.stringify(bundle(`src/${folder}/${name}.ts`));
+  const text = `export const ${name.toUpperCase()}: string = ${source};\n`;
   writeFileSync(join(GENERATED, `${name}_source.ts`), text);
 }
 
@@ -101,12 +109,31 @@ function compile() {
   });
 }
 
-/** The names that programs can import. */
-function exportedNames() {
-  return Object.keys(load(join(DIST, 'index.js'))).sort();
+/** One file loads much faster than many. Returns the names that programs can import. */
+function writeLibrary() {
+  const text = bundle('src/index.ts', { packages: 'external' });
+  // esbuild renames some classes, and logs show their names. Its `keepNames` slows every closure.
+  const renames = Array.from(
+    text.matchAll(/^var (([A-Za-z]+)\d*) = class (_?)/gm),
+    ([, variable, name, mark]) =>
+      mark || variable !== name
+        ? `Object.defineProperty(${variable}, 'name', { value: '${name}' });\n`
+        : '',
+  );
+  writeFileSync(join(DIST, 'library.js'), text + renames.join(''));
+  return Object.keys(load(join(DIST, 'library.js'))).sort();
 }
 
-// In an ES module from esbuild, CommonJS code such as gRPC's finds Node's own modules only through
+/** It is a small file, because Node scans it for its exports when an ES module imports it. */
+function writeCommonEntry(names) {
+  const entry = `'use strict';
+Object.defineProperty(exports, '__esModule', { value: true });
+const library = require('./library.js');
+${names.map((name) => `exports.${name} = library.${name};\n`).join('')}`;
+  writeFileSync(join(DIST, 'index.js'), entry);
+}
+
+// In an ES module from esbuild, CommonJS code finds Node's own modules only through
 // a global `require`. These two modules lend it one while the package loads.
 const LEND_REQUIRE = `import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
@@ -118,10 +145,9 @@ if (lent) delete globalThis.require;
 `;
 
 /** One implementation, in CommonJS: two copies would mean two classes of each error. */
-function writeModuleEntry() {
-  const names = exportedNames().join(',\n  ');
+function writeModuleEntry(names) {
   const entry = `import './lend_require.mjs';
-export {\n  ${names},\n} from './index.js';
+export {\n  ${names.join(',\n  ')},\n} from './index.js';
 import './return_require.mjs';
 `;
   writeFileSync(join(DIST, 'index.mjs'), entry);
@@ -158,7 +184,7 @@ function reachable(entry, ending) {
 /** Removes what no import leads to, such as the types of internal files. */
 function prune() {
   const needed = new Set([
-    ...reachable(join(DIST, 'index.js'), '.js'),
+    ...reachable(join(MODULES, 'index.js'), '.js'),
     ...reachable(join(DIST, 'index.d.ts'), '.d.ts'),
   ]);
   const files = filesBelow(DIST);
@@ -175,4 +201,6 @@ embed('job/renewal', 'renewal_thread');
 embed('worker/child', 'child_main');
 compile();
 prune();
-writeModuleEntry();
+const names = writeLibrary();
+writeCommonEntry(names);
+writeModuleEntry(names);

@@ -31,3 +31,8 @@ test("a user's subclass matches only its own instances", () => {
   assert.ok(new NoSuchUser('') instanceof NoSuchUser && new NoSuchUser('') instanceof second.Bury);
   assert.ok(!(new first.Bury('') instanceof NoSuchUser));
 });
+
+test('bundling has kept the names of the classes', () => {
+  for (const [name, value] of Object.entries(first)) assert.equal(value.name, name);
+  assert.equal(new first.FakeHoldfast().makeJob(0).constructor.name, 'Job');
+});

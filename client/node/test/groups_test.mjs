@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { Bury, Client, FakeHoldfast, Item, Retry, Return, Worker } from '../dist/index.mjs';
+import { Bury, Client, FakeHoldfast, Item, Retry, Return, Worker } from '../dist/modules/index.js';
 import { all, startCluster, until } from './support/cluster.mjs';
 
 const load = createRequire(import.meta.url);
-const { Arrivals } = load('../dist/worker/arrivals.js');
-const { Runs } = load('../dist/worker/runs.js');
+const { Arrivals } = load('../dist/modules/worker/arrivals.js');
+const { Runs } = load('../dist/modules/worker/runs.js');
 
 let cluster;
 let client;

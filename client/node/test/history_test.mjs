@@ -6,12 +6,12 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { Bury, Client, FakeHoldfast, Item, TypedJson, Worker } from '../dist/index.mjs';
+import { Bury, Client, FakeHoldfast, Item, TypedJson, Worker } from '../dist/modules/index.js';
 import { all, startCluster, until } from './support/cluster.mjs';
 import { startProgram } from './support/program.mjs';
 import handle, { KEPT, LOST, VALUES } from './support/result_handler.mjs';
 
-const { Settlements } = createRequire(import.meta.url)('../dist/worker/settlements.js');
+const { Settlements } = createRequire(import.meta.url)('../dist/modules/worker/settlements.js');
 const MODULE = new URL('support/result_handler.mjs', import.meta.url);
 const QUIET = { onEvent: () => {}, timeout: '60s' };
 const HOUR = 3_600_000;

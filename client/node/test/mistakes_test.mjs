@@ -6,10 +6,10 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { FakeHoldfast, Item, Outbox, Skip, TypedJson, Worker } from '../dist/index.mjs';
+import { FakeHoldfast, Item, Outbox, Skip, TypedJson, Worker } from '../dist/modules/index.js';
 import { collectWarnings, rejection } from './support/logged_warnings.mjs';
 
-const { Warnings } = createRequire(import.meta.url)('../dist/model/warnings.js');
+const { Warnings } = createRequire(import.meta.url)('../dist/modules/model/warnings.js');
 const CHILD = new URL('support/mistaken_handler.mjs', import.meta.url);
 const IDS = '{"to":"anna","id":9007199254740995,"more":[9007199254740997,-9007199254740995,1]}';
 const noop = () => {};

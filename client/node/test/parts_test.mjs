@@ -6,14 +6,14 @@ import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const load = createRequire(import.meta.url);
-const { describe, fromDuration, toDuration, toMs } = load('../dist/model/duration.js');
-const { parseEndpoints, toText } = load('../dist/transport/endpoints.js');
-const { waitMs } = load('../dist/worker/backoff.js');
-const { Producer } = load('../dist/client/producer.js');
-const { HoldfastError, fromServiceError } = load('../dist/model/errors.js');
-const { Credentials } = load('../dist/transport/credentials.js');
-const { Nodes } = load('../dist/transport/nodes.js');
-const { Warnings } = load('../dist/model/warnings.js');
+const { describe, fromDuration, toDuration, toMs } = load('../dist/modules/model/duration.js');
+const { parseEndpoints, toText } = load('../dist/modules/transport/endpoints.js');
+const { waitMs } = load('../dist/modules/worker/backoff.js');
+const { Producer } = load('../dist/modules/client/producer.js');
+const { HoldfastError, fromServiceError } = load('../dist/modules/model/errors.js');
+const { Credentials } = load('../dist/modules/transport/credentials.js');
+const { Nodes } = load('../dist/modules/transport/nodes.js');
+const { Warnings } = load('../dist/modules/model/warnings.js');
 
 test('a failed leader is also left as an endpoint', () => {
   const endpoints = parseEndpoints('127.0.0.1:1,127.0.0.1:2');

@@ -12,11 +12,11 @@ import {
   TypedJson,
   Unavailable,
   Worker,
-} from '../dist/index.mjs';
+} from '../dist/modules/index.js';
 import { all, startCluster, until } from './support/cluster.mjs';
 import handle, { ENDINGS } from './support/follow_up_handler.mjs';
 
-const { sendComplete } = createRequire(import.meta.url)('../dist/worker/completion.js');
+const { sendComplete } = createRequire(import.meta.url)('../dist/modules/worker/completion.js');
 const OPTIONS = { codec: TypedJson, inject: (to) => (to.trace = 't'), onEvent: () => {} };
 
 let cluster;

@@ -1,14 +1,15 @@
 // Decides where a gRPC status without Holdfast's ErrorInfo comes from. Its code says nothing about
-// that, because gRPC turns a proxy's HTTP 404 into UNIMPLEMENTED, and a web page into
-// RESOURCE_EXHAUSTED. So only known texts count as Holdfast's.
+// that, because gRPC turns a proxy's HTTP 404 into UNIMPLEMENTED. So only known texts count as
+// Holdfast's.
 
 export const NOT_HOLDFAST = 'responded, but not as Holdfast';
+export const NOT_GRPC = 'HTTP 200, but not gRPC';
 
-/** A node's transport, or this client's gRPC, rejects the request itself. */
+/** A node's transport, or this client's, rejects the request itself. */
 const FINAL = [
   /^This (node has no such method|method requires a node certificate)/,
   /^The (request is malformed, or|metadata has \d+ bytes|grpc-encoding must)/,
-  // From --grpc-server=library. grpc-js omits the dot when it reads a page as a message.
+  // From --grpc-server=library.
   /Received message larger than max \(\d+ vs\. /,
   /^received (initial )?metadata size exceeds/,
   /^Attempted to send message with a size larger/,
@@ -17,10 +18,9 @@ const FINAL = [
 /** A node's transport cannot serve the call now, or nothing has responded. */
 const TEMPORARY = [
   /^(Too many connections\.|The node (is|ended) |The call ended |The rest of a message)/,
-  /^(Deadline Exceeded|Cancelled on client|Call cancelled|Cancelling all calls|Channel closed)/,
+  /^(Deadline Exceeded|Cancelled on client|Call cancelled|Cancelling all calls)/,
   /^(No connection established|Name resolution failed|Connection dropped|Stream refused)/,
-  /^(Failed to start HTTP|Write error|Request message serialization|(read|write) E[A-Z]+)/,
-  /triggered by internal client error/,
+  /^(Failed to start HTTP|Request message serialization)/,
 ];
 
 const NOT_HTTP2 = /error:.*(Protocol error|NGHTTP2_(PROTOCOL|FRAME_SIZE)_ERROR)/;
@@ -35,7 +35,7 @@ export function kindOfStatus(text: string): 'final' | 'temporary' | 'foreign' {
 function summarize(code: string, text: string): string {
   const [, http] = /^Received HTTP status code (\d{3})$/.exec(text) ?? [];
   if (http !== undefined) return `HTTP ${http}`;
-  if (text.startsWith('Received message larger than max')) return 'HTTP 200, but not gRPC';
+  if (text === NOT_GRPC) return text;
   if (NOT_HTTP2.test(text)) return 'not HTTP/2';
   return `gRPC ${code}${text && ': '}${text.slice(0, TEXT_MAX).replace(/[^ -~]+/g, ' ')}`;
 }

@@ -1,6 +1,6 @@
 // What can go wrong, as errors that say whether to try again and whether something was done.
 
-import { type ServiceError, status as grpcStatus } from '@grpc/grpc-js';
+import { type ServiceError, StatusCode } from './status_code';
 import { NOT_HOLDFAST, describeForeign, kindOfStatus } from './bare_status';
 import { describe, fromDuration } from './duration';
 import { BadRequest, ErrorInfo, RetryInfo } from '../generated/google/rpc/error_details';
@@ -101,7 +101,7 @@ const BY_REASON: Readonly<Record<string, typeof HoldfastError>> = {
 const TYPE = 'type.googleapis.com/google.rpc.';
 
 function codeName(code: number | undefined): string {
-  return grpcStatus[code ?? grpcStatus.UNKNOWN] ?? 'UNKNOWN';
+  return StatusCode[code ?? StatusCode.UNKNOWN] ?? 'UNKNOWN';
 }
 
 /**
@@ -180,7 +180,7 @@ export function isForeign({ reason, message }: HoldfastError): boolean {
 }
 
 /**
- * Whether gRPC says that the call never left this process.
+ * Whether the call never left this process.
  * @internal
  */
 export function wasNotSent({ cause, message }: HoldfastError): boolean {

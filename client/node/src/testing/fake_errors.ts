@@ -1,14 +1,14 @@
 // Errors of the fake, in the form that the server sends.
 
-import { status as grpcStatus } from '@grpc/grpc-js';
+import { StatusCode } from '../model/status_code';
 import { fromStatus } from '../model/errors';
 import { BadRequest, ErrorInfo } from '../generated/google/rpc/error_details';
 import type { Status } from '../generated/google/rpc/status';
 
-export function refusal(code: keyof typeof grpcStatus, reason: string, message: string): Status {
+export function refusal(code: keyof typeof StatusCode, reason: string, message: string): Status {
   const value = Buffer.from(ErrorInfo.encode({ reason, domain: 'holdfast' }).finish());
   const details = [{ typeUrl: 'type.googleapis.com/google.rpc.ErrorInfo', value }];
-  return { code: grpcStatus[code], message, details };
+  return { code: StatusCode[code], message, details };
 }
 
 export function invalid(field: string, why: string): Error {

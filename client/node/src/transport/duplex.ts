@@ -1,25 +1,21 @@
-// One gRPC stream on its own session of node:http2. A stream of grpc-js costs more for each
-// message, and keeps the process alive even while idle.
+// One gRPC stream on its own session of node:http2. Unlike a call of a Channel, it does not keep the
+// process alive while it is idle.
 //
 // It does not read the stream's status, so its user must get the details of an error elsewhere.
 
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
-import { type Socket, connect as connectPlainly } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
-import { tlsLikeChannel } from './channel';
+import type { ClientHttp2Stream } from 'node:http2';
 import type { Credentials } from './credentials';
+import { type Link, connector, destroy } from './dial';
 import { type Endpoint, toText } from './endpoints';
-import { REJECT_WARNINGS, type Rpc } from './rpc';
+import { type Metadata, toHeaders } from './headers';
+import { MessageReader, withPrefix } from './messages';
 
-export interface Target {
+export interface Target extends Metadata {
   endpoint: Endpoint;
-  /** Its token must not change. */
   credentials: Credentials;
   path: string;
   /** Only the server watches it. */
   deadlineMs: number;
-  /** The codes of the warnings that fail a message. */
-  rejected?: string;
 }
 
 export interface Receiver {
@@ -33,62 +29,39 @@ export interface Receiver {
   ended(why: string): void;
 }
 
-/** Of a message: whether it is compressed, and its length. */
-const PREFIX_BYTES = 5;
 const MESSAGE_BYTES_MAX = 4 << 20;
-const NOTHING: Buffer = Buffer.alloc(0);
-
-/** Like the channel, it ignores proxies that the environment names. */
-function dial({ endpoint, credentials }: Target): Socket {
-  const address = { host: endpoint.host, port: endpoint.port, autoSelectFamily: true };
-  if (credentials.tls === undefined) return connectPlainly(address);
-  return connectSecurely({ ...address, ...tlsLikeChannel(endpoint, credentials) });
-}
 
 /**
  * Once connected, it keeps the process alive only from a `send` until the receiver has its answer.
  * @internal
  */
-export class Duplex implements Rpc {
-  private readonly socket: Socket;
-  private readonly session: ClientHttp2Session;
+export class Duplex {
+  private readonly link: Link;
   private readonly stream: ClientHttp2Stream;
   private hasEnded = false;
-  /** The start of a message. */
-  private partial = NOTHING;
+  private readonly reader = new MessageReader(MESSAGE_BYTES_MAX);
 
   /** Throws if the settings for TLS are unusable. */
   constructor(
     target: Target,
     private readonly receiver: Receiver,
   ) {
-    const { tls, fixed: authorization } = target.credentials;
-    this.socket = dial(target);
-    // The URL only gives the scheme. It could not hold an IPv6 address with a zone.
-    this.session = connect(`${tls ? 'https' : 'http'}://holdfast.invalid`, {
-      createConnection: () => this.socket,
-      settings: { enablePush: false },
-    });
-    this.session.unref();
-    this.stream = this.session.request({
-      ':method': 'POST',
-      ':authority': toText(target.endpoint),
-      ':path': target.path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
+    const { endpoint, credentials } = target;
+    const { socket, session } = (this.link = connector(endpoint, credentials)(endpoint.host));
+    session.unref();
+    this.stream = session.request({
+      ...toHeaders(toText(endpoint), target.path, target),
       'grpc-timeout': `${target.deadlineMs}m`,
-      ...(authorization === undefined ? {} : { authorization }),
-      ...(target.rejected ? { [REJECT_WARNINGS]: target.rejected } : {}),
     });
-    for (const part of [this.socket, this.session, this.stream]) {
+    for (const part of [socket, session, this.stream]) {
       part.on('error', (error: Error) => this.end(error.message));
       part.on('close', () => this.end('it was closed'));
     }
-    this.session.on('goaway', () => this.hasEnded || receiver.close());
+    session.on('goaway', () => this.hasEnded || receiver.close());
     this.stream.on('end', () => this.end('the node has ended it'));
     this.stream.on('data', (bytes: Buffer) => {
       try {
-        this.read(this.partial.length === 0 ? bytes : Buffer.concat([this.partial, bytes]));
+        this.read(bytes);
       } catch (error) {
         this.end(`the answer is damaged: ${String(error)}`);
       }
@@ -96,23 +69,17 @@ export class Duplex implements Rpc {
   }
 
   send(message: Buffer): void {
-    const bytes = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
-    bytes[0] = 0;
-    bytes.writeUInt32BE(message.length, 1);
-    bytes.set(message, PREFIX_BYTES);
-    this.session.ref();
-    this.stream.write(bytes);
+    this.link.session.ref();
+    this.stream.write(withPrefix(message));
   }
 
   halfClose(): void {
-    if (this.session.connecting) this.cancel();
+    if (this.link.session.connecting) this.cancel();
     else this.stream.end();
   }
 
   cancel(): void {
-    this.session.destroy();
-    // The session would wait for a connect or a write, and either keeps the process alive.
-    this.socket.destroy();
+    destroy(this.link);
   }
 
   private end(why: string): void {
@@ -123,17 +90,10 @@ export class Duplex implements Rpc {
   }
 
   private read(bytes: Buffer): void {
-    let at = 0;
-    while (at + PREFIX_BYTES <= bytes.length && !this.hasEnded) {
-      const length = bytes.readUInt32BE(at + 1);
-      if (bytes[at] !== 0 || length > MESSAGE_BYTES_MAX) {
-        throw new Error('a message is compressed or too large');
-      }
-      if (at + PREFIX_BYTES + length > bytes.length) break;
-      at += PREFIX_BYTES + length;
-      this.receiver.received(bytes.subarray(at - length, at));
-      if (!this.receiver.awaitsAnswer) this.session.unref();
+    for (const message of this.reader.read(bytes)) {
+      if (this.hasEnded) return;
+      this.receiver.received(message);
+      if (!this.receiver.awaitsAnswer) this.link.session.unref();
     }
-    this.partial = at === bytes.length ? NOTHING : bytes.subarray(at);
   }
 }

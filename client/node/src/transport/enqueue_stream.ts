@@ -5,7 +5,7 @@
 //     ▲                                                  │
 //     └─────────── idle, silent, old or ended ───────────┘
 
-import type { Receiver } from './duplex';
+import type { Duplex, Receiver } from './duplex';
 import { type HoldfastError, Unavailable, fromStatus } from '../model/errors';
 import {
   type EnqueueRequest,
@@ -14,7 +14,8 @@ import {
   EnqueueStreamResponse,
 } from '../generated/holdfast/v1/enqueue';
 import { sizeOf } from '../model/job_spec';
-import { type Caller, type Rpc, toBytes } from './rpc';
+import { toBytes } from './messages';
+import type { Caller } from './rpc';
 import { clearTimeout, performance, setTimeout } from '../model/real_time';
 
 export const IDLE_MS = 5_000;
@@ -76,7 +77,7 @@ export function unanswered(why: string): HoldfastError {
 export class EnqueueStream implements Receiver {
   /** It takes no more messages. */
   over = false;
-  private readonly rpc: Rpc;
+  private readonly rpc: Duplex;
   private hasWindow = false;
   private caller: Caller<EnqueueResponse> | undefined;
   private onSilence: (() => void) | undefined;
@@ -87,7 +88,7 @@ export class EnqueueStream implements Receiver {
   private answeredAt = -Infinity;
   private readonly closeAt = performance.now() + AGE_MS_MAX;
 
-  constructor(start: (receiver: Receiver) => Rpc) {
+  constructor(start: (receiver: Receiver) => Duplex) {
     this.rpc = start(this);
     this.idle = later(() => this.check(), IDLE_MS);
   }

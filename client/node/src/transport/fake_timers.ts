@@ -1,6 +1,6 @@
-// grpc-js passes each response through `process.nextTick`, and resolves addresses in `setImmediate`.
-// The fake timers of Jest, Vitest and Sinon hold those callbacks until the test moves its clock,
-// which a test that awaits a call never does.
+// The streams of node:http2 pass their events through `process.nextTick`. The fake timers of Jest,
+// Vitest and Sinon can hold those callbacks until the test moves its clock, which a test that awaits
+// a call never does.
 
 import { clearInterval, setInterval } from '../model/real_time';
 
@@ -20,13 +20,6 @@ function clockOf(fake: unknown): FakeClock | undefined {
 function fakeClock(): FakeClock | undefined {
   const { setTimeout, setImmediate } = globalThis;
   return clockOf(setTimeout) ?? clockOf(setImmediate) ?? clockOf(Reflect.get(process, 'nextTick'));
-}
-
-/** Whether the timers are fake, or a test runner may still replace them. */
-export function mayFakeTimers(): boolean {
-  const { NODE_ENV, JEST_WORKER_ID, VITEST } = process.env;
-  // Servers also use jest-worker, for their child processes.
-  return Boolean(fakeClock() ?? VITEST ?? (NODE_ENV === 'test' && JEST_WORKER_ID));
 }
 
 /** Until the test removes its fake clock, runs the callbacks that are due. The clock stands still. */

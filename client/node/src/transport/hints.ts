@@ -1,6 +1,6 @@
 // What a node says about the leader of a queue. proto/README.md has the protocol.
 
-import type { Metadata } from '@grpc/grpc-js';
+import type { IncomingHttpHeaders } from 'node:http2';
 import { type Endpoint, parseEndpoints, toText } from './endpoints';
 import type { Lease } from '../generated/holdfast/v1/job';
 
@@ -30,11 +30,11 @@ function toLeader(address: string): Endpoint | undefined {
 }
 
 /** Undefined: the node gave no hint, or a malformed one. */
-export function readHint(headers: Metadata): Hint | undefined {
-  const [address] = headers.get('holdfast-leader');
+export function readHint(headers: IncomingHttpHeaders): Hint | undefined {
+  const address = headers['holdfast-leader'];
   if (typeof address !== 'string') return undefined;
-  const [cluster] = headers.get('holdfast-cluster');
-  const shards = String(headers.get('holdfast-shards')[0]);
+  const cluster = headers['holdfast-cluster'];
+  const shards = String(headers['holdfast-shards']);
   if (typeof cluster !== 'string' || !/^[1-9]\d{0,8}$/.test(shards)) return undefined;
   return { leader: toLeader(address), cluster, shards: Number(shards) };
 }

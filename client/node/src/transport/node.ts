@@ -1,35 +1,26 @@
 // One node of the cluster: its channel, its calls and its streams.
 
-import type { Client as Channel, ClientDuplexStream, Metadata } from '@grpc/grpc-js';
-import { holdChannel, openChannel, releaseChannel } from './channel';
+import { Channel } from './channel';
 import { Deadlines } from './deadlines';
 import { Duplex } from './duplex';
 import { type Endpoint, toText } from './endpoints';
 import { DEADLINE_MS, Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
 import { HoldfastError, isForeign, noAnswer } from '../model/errors';
 import type { EnqueueRequest, EnqueueResponse } from '../generated/holdfast/v1/enqueue';
-import { HoldfastDefinition } from '../generated/holdfast/v1/holdfast';
-import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
+import { WorkResponse } from '../generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
 import { NODE_INFO, NodeHints } from './node_hints';
 import { VERSION_OF_NODE_INFO, checkUnknownMethod, newFieldIn, requireLevel } from './old_servers';
 import type { Routes } from './routes';
-import {
-  type Caller,
-  type Codec,
-  type Ending,
-  fromEnding,
-  startRpc,
-  toBytes,
-  toMetadata,
-} from './rpc';
+import { fromEnding } from './headers';
+import { type Codec, toBytes } from './messages';
+import type { Caller, Listener, Rpc } from './rpc';
 import { performance } from '../model/real_time';
 import { serveFakeTimers } from './fake_timers';
 
 export type { RequestOf, ResponseOf, UnaryMethod };
-export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
 
 /** After so many failures in a row the host's name is looked up again. */
 const FAILURES_MAX = 3;
@@ -60,6 +51,8 @@ export class Node {
   /** For each open attempt, what gives it up. */
   private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
   private enqueues: EnqueueStream | undefined;
+  /** A function, so that a logged client does not show the token. */
+  private isTokenOfStream: ((authorization: string | undefined) => boolean) | undefined;
   private readonly demand = new Demand();
   /** A feature level that it is known to have. */
   private level = 0;
@@ -70,7 +63,7 @@ export class Node {
     { failuresMax = FAILURES_MAX, routes, isHinted = false, rejected = '' }: NodeOptions,
   ) {
     this.failuresMax = failuresMax;
-    this.hints = new NodeHints(routes, credentials, () => this.open().getChannel());
+    this.hints = new NodeHints(routes, credentials, () => this.open());
     this.isHinted = isHinted;
     this.rejected = rejected;
     this.name = toText(endpoint);
@@ -127,14 +120,13 @@ export class Node {
   }
 
   private async version(timeoutMs: number, signal: AbortSignal | undefined): Promise<string> {
-    const metadata = toMetadata(await this.credentials.authorization());
+    const metadata = { authorization: await this.credentials.authorization() };
     return await this.attempt<string>(timeoutMs, signal, (caller) => {
-      const rpc = startRpc(this.open().getChannel(), NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
+      const rpc = this.open().start(NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
         message: (version) => caller.answered(version),
         ended: (end) => caller.failed(fromEnding(end, this.name)),
       });
-      rpc.send(Buffer.alloc(0));
-      rpc.halfClose();
+      rpc.sendLast(Buffer.alloc(0));
       return () => rpc.cancel();
     });
   }
@@ -178,18 +170,16 @@ export class Node {
   }
 
   /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
-  async work(queue?: string, rejected?: string): Promise<WorkCall> {
-    const { requestType, responseType } = HoldfastDefinition.methods.work;
-    const metadata = toMetadata(await this.credentials.authorization(), queue, rejected);
-    const call = this.open().makeBidiStreamRequest(
-      pathOf('work'),
-      (request: WorkRequest) => toBytes(requestType, request),
-      (bytes: Buffer) => responseType.decode(bytes),
-      metadata,
-      {},
-    );
-    holdChannel(this.open(), call);
-    return call.on('metadata', (headers: Metadata) => this.hints.heard(headers, () => queue));
+  async work(
+    queue: string | undefined,
+    rejected: string,
+    listener: Listener<WorkResponse>,
+  ): Promise<Rpc> {
+    const metadata = { authorization: await this.credentials.authorization(), queue, rejected };
+    return this.open().start(pathOf('work'), metadata, WorkResponse, {
+      ...listener,
+      headers: (headers) => this.hints.heard(headers, () => queue),
+    });
   }
 
   /** Counts a failure: of a stream by its owner, of a call by itself. */
@@ -220,6 +210,7 @@ export class Node {
   ): () => void {
     const { channel, enqueues } = this;
     this.demand.count();
+    if (!this.isTokenOfStream?.(authorization)) enqueues?.close();
     if (!enqueues?.takes(request) || this.hints.isDue(request.queue ?? '')) {
       return this.start('enqueue', request, authorization, caller);
     }
@@ -246,42 +237,42 @@ export class Node {
     const bytes = toBytes(requestType as unknown as Codec<RequestOf<M>>, request);
     const channel = this.open();
     let answered = false;
-    const listener = {
-      headers: (headers: Metadata) =>
-        this.hints.heard(headers, (shards) => keyOf(method, request, shards)),
-      message: (response: ResponseOf<M>) => {
+    const listener: Listener<ResponseOf<M>> = {
+      headers: (headers) => this.hints.heard(headers, (shards) => keyOf(method, request, shards)),
+      message: (response) => {
         answered = true;
         caller.answered(response);
-        if (method === 'enqueue' && channel === this.channel) this.enqueued();
+        if (method === 'enqueue' && channel === this.channel) this.enqueued(authorization);
       },
-      ended: (end: Ending) => {
+      ended: (end) => {
         if (!answered) caller.failed(fromEnding(end, this.name));
       },
     };
     const codec = responseType as unknown as Codec<ResponseOf<M>>;
-    const metadata = toMetadata(authorization, '', this.rejected);
-    const rpc = startRpc(channel.getChannel(), pathOf(method), metadata, codec, listener);
-    rpc.send(bytes);
-    rpc.halfClose();
+    const metadata = { authorization, rejected: this.rejected };
+    const rpc = channel.start(pathOf(method), metadata, codec, listener);
+    rpc.sendLast(bytes);
     return () => rpc.cancel();
   }
 
-  /** Opens a stream if more enqueues are likely. A token that changes needs a call each time. */
-  private enqueued(): void {
+  /** Opens a stream if more enqueues are likely. */
+  private enqueued(authorization = this.credentials.fixed): void {
     const { endpoint, credentials } = this;
-    if (credentials.changes || this.enqueues?.over === false || !this.demand.opens()) return;
+    if (this.enqueues?.over === false || !this.demand.opens()) return;
     // Only the node watches the deadline: here it could pass while a handler blocks the event loop.
     const target = {
       endpoint,
       credentials,
+      authorization,
       path: pathOf('enqueueStream'),
       deadlineMs: DEADLINE_MS,
       rejected: this.rejected,
     };
     try {
       this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
+      this.isTokenOfStream = (other) => other === authorization;
     } catch {
-      // The enqueues stay calls. An exception in a callback of grpc-js would end the process.
+      // The enqueues stay calls. An exception in a stream's listener would end the process.
     }
   }
 
@@ -290,7 +281,7 @@ export class Node {
     this.failures = 0;
     this.enqueues?.close();
     this.enqueues = undefined;
-    if (this.channel) releaseChannel(this.channel);
+    this.channel?.close();
     this.channel = undefined;
     this.attempts.tidy();
   }
@@ -298,6 +289,6 @@ export class Node {
   private open(): Channel {
     serveFakeTimers();
     if (this.channel === undefined) this.openedAt = performance.now();
-    return (this.channel ??= openChannel(this.endpoint, this.credentials));
+    return (this.channel ??= new Channel(this.endpoint, this.credentials));
   }
 }

@@ -1,11 +1,12 @@
 // Gets the hints of one node: from its responses, and by asking.
 
-import type { ChannelInterface, Metadata } from '@grpc/grpc-js';
+import type { IncomingHttpHeaders } from 'node:http2';
+import type { Channel } from './channel';
 import type { Credentials } from './credentials';
 import { Deadlines } from './deadlines';
 import { type Hint, readHint } from './hints';
 import type { Routes } from './routes';
-import { startRpc, toMetadata } from './rpc';
+import type { Metadata } from './headers';
 import { performance } from '../model/real_time';
 
 const ASK_MS = 5_000;
@@ -31,10 +32,10 @@ export class NodeHints {
   constructor(
     private readonly routes: Routes | undefined,
     private readonly credentials: Credentials,
-    private readonly channel: () => ChannelInterface,
+    private readonly channel: () => Channel,
   ) {}
 
-  heard(headers: Metadata, key: (shards: number) => string | undefined): void {
+  heard(headers: IncomingHttpHeaders, key: (shards: number) => string | undefined): void {
     const hint = this.routes && readHint(headers);
     if (hint === undefined) return;
     this.areGiven = true;
@@ -56,7 +57,7 @@ export class NodeHints {
   /** Undefined: the node does not answer within 5 s, or gives no hints. Never rejects. */
   async ask(queue: string): Promise<Hint | undefined> {
     try {
-      const metadata = toMetadata(await this.credentials.authorization(), queue);
+      const metadata = { authorization: await this.credentials.authorization(), queue };
       return this.closed ? undefined : await this.send(metadata);
     } catch {
       return undefined;
@@ -71,7 +72,7 @@ export class NodeHints {
   private send(metadata: Metadata): Promise<Hint | undefined> {
     return new Promise((resolve) => {
       const cancel = (): void => rpc.cancel();
-      const rpc = startRpc(this.channel(), NODE_INFO, metadata, UNREAD, {
+      const rpc = this.channel().start(NODE_INFO, metadata, UNREAD, {
         headers: (headers) => resolve(readHint(headers)),
         message: () => undefined,
         ended: () => {
@@ -82,8 +83,7 @@ export class NodeHints {
       });
       this.deadlines.add(cancel, performance.now() + ASK_MS);
       this.asking.add(cancel);
-      rpc.send(Buffer.alloc(0));
-      rpc.halfClose();
+      rpc.sendLast(Buffer.alloc(0));
     });
   }
 }

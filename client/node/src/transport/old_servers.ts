@@ -1,7 +1,7 @@
 // A server ignores the fields that it does not know, so the client first checks a node's level.
 
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { type ServiceError, status } from '@grpc/grpc-js';
+import { type ServiceError, StatusCode } from '../model/status_code';
 import { HoldfastError, tooOld } from '../model/errors';
 import type { StartTaskRequest } from '../generated/holdfast/manage/v1/manage';
 import { BY_METHOD, FIRST_VERSIONS, type NewField } from './new_fields';
@@ -35,7 +35,7 @@ const OLDEST = new Set(
 
 function isBlankUnimplemented(error: unknown): error is HoldfastError {
   const cause = (error as { cause?: Partial<ServiceError> } | undefined)?.cause;
-  return cause?.code === status.UNIMPLEMENTED && cause.details === '';
+  return cause?.code === StatusCode.UNIMPLEMENTED && cause.details === '';
 }
 
 /**

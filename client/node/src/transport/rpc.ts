@@ -1,17 +1,21 @@
-// Calls on the channel of grpc-js itself. Its client adds interceptors, an emitter and a stack trace
-// to each call, and hands over an answer only after the trailers.
+// One gRPC call, unary or streaming, on a stream of node:http2. It has no deadline.
 
-import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import { type ChannelInterface, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { type HoldfastError, fromServiceError } from '../model/errors';
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  constants,
+} from 'node:http2';
+import type { HoldfastError } from '../model/errors';
+import { nextTick, setImmediate } from '../model/real_time';
+import { StatusCode } from '../model/status_code';
+import { type Ending, ifNotGrpc, statusIn } from './headers';
+import { type Codec, MessageReader, withPrefix } from './messages';
 
-export interface Codec<T> {
-  encode(message: T, writer?: BinaryWriter): { finish(): Uint8Array };
-  decode(bytes: Uint8Array): T;
-}
-
+/** No method of an Rpc or a Channel calls it before that method returns. */
 export interface Listener<T> {
-  headers?(headers: Metadata): void;
+  headers?(headers: IncomingHttpHeaders): void;
   message(message: T): void;
   /** Once, and last. Its code is OK if the node has ended the call without an error. */
   ended(end: Ending): void;
@@ -23,74 +27,116 @@ export interface Caller<T> {
   failed(error: HoldfastError): void;
 }
 
-export type Ending = Pick<ServiceError, 'code' | 'details' | 'metadata'>;
+const MESSAGE_BYTES_MAX = 128 << 20;
 
-export interface Rpc {
-  send(bytes: Buffer): void;
-  halfClose(): void;
-  cancel(): void;
-}
+export class Rpc<T = unknown> {
+  private stream: ClientHttp2Stream | undefined;
+  /** The writes that wait for the connection: at most one message, and the end. */
+  private readonly early: ((stream: ClientHttp2Stream) => void)[] = [];
+  private readonly reader = new MessageReader(MESSAGE_BYTES_MAX);
+  private status: Ending | undefined;
+  private hasEnded = false;
+  /** A function, so that a logged worker does not show the token. */
+  private readonly headers: () => OutgoingHttpHeaders;
 
-/** A writer keeps its buffer, so one that has written more than this is dropped. */
-const SPARE_BYTES_MAX = 64 << 10;
-/** To allocate and grow a buffer costs more than to encode a small message. */
-let spareWriter: BinaryWriter | undefined;
+  constructor(
+    headers: OutgoingHttpHeaders,
+    private readonly codec: Pick<Codec<T>, 'decode'>,
+    private readonly listener: Listener<T>,
+    private readonly owner: { forget(rpc: Rpc): void },
+  ) {
+    this.headers = () => headers;
+  }
 
-export function toBytes<T>(codec: Codec<T>, message: T): Buffer {
-  const writer = spareWriter ?? new BinaryWriter();
-  // If `encode` throws, the writer holds half a message.
-  spareWriter = undefined;
-  const bytes = codec.encode(message, writer).finish();
-  if (bytes.length <= SPARE_BYTES_MAX) spareWriter = writer;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
+  /** REQUIRES: the previous message is `written`. */
+  send(message: Buffer, written: () => void): void {
+    if (this.fits(message)) this.write((stream) => stream.write(withPrefix(message), written));
+  }
 
-export function fromEnding({ code, details, metadata }: Ending, endpoint: string): HoldfastError {
-  const error = new Error(`${code} ${status[code]}: ${details}`);
-  return fromServiceError(Object.assign(error, { code, details, metadata }), endpoint);
-}
+  sendLast(message: Buffer): void {
+    if (this.fits(message)) this.write((stream) => stream.end(withPrefix(message)));
+  }
 
-/** Starts a call without a deadline. */
-export function startRpc<T>(
-  channel: ChannelInterface,
-  path: string,
-  metadata: Metadata,
-  codec: Pick<Codec<T>, 'decode'>,
-  listener: Listener<T>,
-): Rpc {
-  const call = channel.createCall(path, Infinity, null, null, undefined);
-  call.start(metadata, {
-    onReceiveMetadata: (headers) => listener.headers?.(headers),
-    onReceiveMessage: (bytes: Buffer) => {
-      let message: T;
-      try {
-        message = codec.decode(bytes);
-      } catch (error) {
-        return call.cancelWithStatus(status.INTERNAL, `the answer is damaged: ${String(error)}`);
-      }
-      listener.message(message);
-      call.startRead();
-    },
-    onReceiveStatus: (end) => listener.ended(end),
-  });
-  call.startRead();
-  return {
-    send: (bytes) => call.sendMessageWithContext({}, bytes),
-    halfClose: () => call.halfClose(),
-    cancel: () => call.cancelWithStatus(status.CANCELLED, 'Cancelled on client'),
-  };
-}
+  halfClose(): void {
+    this.write((stream) => stream.end());
+  }
 
-export const REJECT_WARNINGS = 'holdfast-reject-warnings';
+  cancel(): void {
+    this.fail('Cancelled on client', StatusCode.CANCELLED);
+  }
 
-/**
- * `authorization`: the value of that header. `queue`: asks for its hint in the response.
- * `rejected`: the codes of the warnings that fail the call.
- */
-export function toMetadata(authorization: string | undefined, queue = '', rejected = ''): Metadata {
-  const metadata = new Metadata();
-  if (authorization !== undefined) metadata.set('authorization', authorization);
-  if (/^[!-~]{1,200}$/.test(queue)) metadata.set('holdfast-queue', queue);
-  if (rejected !== '') metadata.set(REJECT_WARNINGS, rejected);
-  return metadata;
+  fail(details: string, code = StatusCode.UNAVAILABLE): void {
+    this.end({ code, details });
+  }
+
+  /** The owner calls it once, when it is connected. */
+  begin(session: ClientHttp2Session): void {
+    let stream: ClientHttp2Stream;
+    try {
+      stream = this.stream = session.request(this.headers());
+    } catch (error) {
+      return this.fail(`Failed to start HTTP/2 stream: ${String(error)}`);
+    }
+    const over = (): void => {
+      if (this.status !== undefined) this.end(this.status);
+      // The events that explain the end may still be on their way.
+      else if (!this.hasEnded) setImmediate(() => this.endWithoutStatus(session, stream));
+    };
+    stream.on('response', (headers) => this.responded(headers));
+    stream.on('data', (chunk: Buffer) => this.read(chunk));
+    stream.on('trailers', (trailers: IncomingHttpHeaders) => (this.status = statusIn(trailers)));
+    stream.on('end', over).on('error', over).on('close', over);
+    for (const write of this.early.splice(0)) write(stream);
+  }
+
+  private fits({ length }: Buffer): boolean {
+    if (length <= MESSAGE_BYTES_MAX) return true;
+    const details = `Attempted to send message with a size larger than ${MESSAGE_BYTES_MAX}`;
+    this.fail(details, StatusCode.RESOURCE_EXHAUSTED);
+    return false;
+  }
+
+  private write(write: (stream: ClientHttp2Stream) => void): void {
+    if (this.hasEnded) return;
+    if (this.stream === undefined) this.early.push(write);
+    // A write after a reset would destroy the stream, with the responses that it still holds.
+    else if (!this.stream.writableEnded && !this.stream.destroyed) write(this.stream);
+  }
+
+  private responded(headers: IncomingHttpHeaders): void {
+    const end = statusIn(headers) ?? ifNotGrpc(headers);
+    if (end !== undefined) this.end(end);
+    else if (!this.hasEnded) this.listener.headers?.(headers);
+  }
+
+  private read(chunk: Buffer): void {
+    let messages: T[] = [];
+    try {
+      if (!this.hasEnded) messages = this.reader.read(chunk).map((one) => this.codec.decode(one));
+    } catch (error) {
+      this.fail(`the answer is damaged: ${String(error)}`, StatusCode.INTERNAL);
+    }
+    for (const message of messages) if (!this.hasEnded) this.listener.message(message);
+  }
+
+  private endWithoutStatus(session: ClientHttp2Session, { rstCode }: ClientHttp2Stream): void {
+    if (this.status !== undefined) this.end(this.status);
+    else if (rstCode === constants.NGHTTP2_REFUSED_STREAM) this.fail('Stream refused');
+    else if (session.destroyed) this.fail('Connection dropped');
+    else if (rstCode === constants.NGHTTP2_CANCEL)
+      this.fail('Call cancelled', StatusCode.CANCELLED);
+    else this.fail(rstCode ? `a reset with code ${rstCode}` : 'no status', StatusCode.INTERNAL);
+  }
+
+  private end(ending: Ending): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    const { stream } = this;
+    if (stream !== undefined && !(ending.code === StatusCode.OK && stream.writableFinished)) {
+      // A stream that both sides have ended is closed by then, and needs no reset.
+      setImmediate(() => stream.destroyed || stream.close(constants.NGHTTP2_CANCEL));
+    }
+    this.owner.forget(this);
+    nextTick(() => this.listener.ended(ending));
+  }
 }

@@ -6,7 +6,7 @@
 //                  └ refused: the job fails
 //
 // This is a call of its own, so a refusal cannot affect the Work stream or another job. Only a small
-// suspension tries the stream first, because a call costs several times as much CPU.
+// suspension or value tries the stream first, because a call costs several times as much CPU.
 
 import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from '../model/errors';
 import { resultBeside } from '../model/follow_ups';
@@ -21,7 +21,7 @@ import type { Job } from '../job/job';
 import type { Change } from '../job/workflow/keeper';
 import type { Service } from '../transport/nodes';
 import { RequestSlot } from '../transport/request_slot';
-import type { Tried } from './settlements';
+import type { Tried, Try } from './settlements';
 import type { Suspension, Verdict } from '../model/verdicts';
 import { pause } from '../model/real_time';
 
@@ -29,7 +29,9 @@ const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 2_000;
 const LEASE_ENDED = ['JOB_NOT_FOUND', 'LEASE_INVALID'];
 /** Fifty of these still fit beside a message's results. */
-const SMALL_SUSPENSION_BYTES = 2 << 10;
+const SMALL_BYTES = 2 << 10;
+/** As for a call with the default timeout. */
+const ID_LIFETIME = { seconds: 60n };
 const BURIED = ['TOO_MANY_STEPS', 'CHILD_WOULD_DEADLOCK'];
 
 /** `subject` names the request's contents in errors. */
@@ -45,8 +47,8 @@ interface Sending {
 export type End = 'done' | 'lost' | Exclude<Verdict, Suspension | { kind: 'done' }>;
 /** Gets each error that a retry may cure. */
 export type GoOn = (error: HoldfastError) => boolean;
-/** undefined: there is no stream. */
-export type TryOnStream = (request: CompleteRequest) => Promise<Tried> | undefined;
+/** undefined: no stream takes it. */
+export type TryOnStream = (action: Try) => Promise<Tried> | undefined;
 
 async function attempt(service: Service, sending: Sending, requestId: string): Promise<unknown> {
   try {
@@ -123,14 +125,16 @@ export async function sendComplete(
   tryOnStream?: TryOnStream,
 ): Promise<End | 'replay'> {
   const sending = toSending(job, verdict, worker);
-  const trying = isSmallSuspension(verdict) ? tryOnStream?.(sending.request) : undefined;
+  const trying = isSmallSuspension(verdict)
+    ? tryOnStream?.({ completeJob: sending.request })
+    : undefined;
   if (trying === undefined) {
     const end = await send(service, sending, goOn);
     const isReady = sending.response?.results?.[0]?.state === JobState.READY;
     return end === 'done' && verdict.kind === 'done' && isReady ? 'replay' : end;
   }
   const tried = await trying;
-  if (tried === undefined) return 'done';
+  if (typeof tried === 'number') return 'done';
   if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
   // The call meets any other error again. It finds no lease if the first try was executed.
   const end = await send(service, sending, goOn);
@@ -148,28 +152,57 @@ function isSmallSuspension(verdict: Verdict): boolean {
   for (const { job } of verdict.children ?? []) {
     if (job?.typedAttributes?.length) return false;
     bytes += 200 + (job?.body?.length ?? 0) + JSON.stringify(job?.attributes ?? {}).length;
-    if (bytes > SMALL_SUSPENSION_BYTES) return false;
+    if (bytes > SMALL_BYTES) return false;
   }
-  return bytes <= SMALL_SUSPENSION_BYTES;
+  return bytes <= SMALL_BYTES;
+}
+
+/**
+ * A stream has no deadline, so a node that wakes from a long pause may store these rows again.
+ * Only for a value is that harmless, because a replay reads the first row with its name.
+ */
+function isSmallValues({ steps, children, cancel }: Change): boolean {
+  if (children.length + cancel.length > 0) return false;
+  const bytes = steps.reduce((sum, { result }) => sum + 200 + (result?.value?.length ?? 0), 0);
+  return bytes <= SMALL_BYTES && steps.every(({ kind }) => kind === StepKind.VALUE);
 }
 
 /** Tries as `sendComplete` does. */
 export async function sendSteps(
   service: Service,
   job: Job,
-  { steps, children, cancel }: Change,
+  change: Change,
   goOn: GoOn,
+  tryOnStream: TryOnStream,
 ): Promise<{ end: End; stepCount: number }> {
-  const request = { lease: { jobId: BigInt(job.id), token: job.token }, steps, children, cancel };
-  const sending: Sending = { method: 'addSteps', subject: 'steps', request };
-  const end = await send(service, sending, goOn);
-  return { end, stepCount: sending.response?.stepCount ?? 0 };
+  const { steps, children, cancel } = change;
+  const lease = { jobId: BigInt(job.id), token: job.token };
+  const slot = RequestSlot.take();
+  try {
+    const requestId = slot.nextId();
+    const addSteps = {
+      lease,
+      steps,
+      requestId,
+      requestIdInSlot: true,
+      requestIdLifetime: ID_LIFETIME,
+    };
+    const tried = isSmallValues(change) && (await tryOnStream({ addSteps }));
+    if (typeof tried === 'number') return { end: 'done', stepCount: tried };
+    const request = { lease, steps, children, cancel };
+    const sending: Sending = { method: 'addSteps', subject: 'steps', request };
+    // With the same id, the call gets the stream's outcome, or meets its error again.
+    const end = await repeat(service, sending, slot, requestId, goOn);
+    return { end, stepCount: sending.response?.stepCount ?? 0 };
+  } finally {
+    slot.free();
+  }
 }
 
 async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {
   const slot = RequestSlot.take();
   try {
-    return await repeat(service, sending, slot, goOn);
+    return await repeat(service, sending, slot, slot.nextId(), goOn);
   } finally {
     slot.free();
   }
@@ -179,9 +212,9 @@ async function repeat(
   service: Service,
   sending: Sending,
   slot: RequestSlot,
+  requestId: string,
   goOn: GoOn,
 ): Promise<End> {
-  let requestId = slot.nextId();
   let perhapsDone = false;
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
     const error = await attempt(service, sending, requestId);

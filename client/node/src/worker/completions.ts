@@ -25,12 +25,13 @@ export class Completions {
     private readonly options: LoopSetup,
     private readonly mayWait: () => boolean,
     private readonly onWait: () => void,
+    private readonly onStream: TryOnStream,
   ) {
     this.blocked = new Blocked(options.report);
   }
 
   /** Resolves as `sendComplete` does. */
-  async send(held: HeldJob, verdict: Verdict, onStream: TryOnStream): Promise<End | 'replay'> {
+  async send(held: HeldJob, verdict: Verdict): Promise<End | 'replay'> {
     this.jobs.add(held);
     const goOn: GoOn = (error) => {
       if (!this.mayRepeat(held)) return false;
@@ -39,7 +40,7 @@ export class Completions {
       return true;
     };
     const { name } = this.options;
-    const end = await sendComplete(this.service, held.job, verdict, name, goOn, onStream);
+    const end = await sendComplete(this.service, held.job, verdict, name, goOn, this.onStream);
     this.blocked.forget(held);
     return end;
   }
@@ -47,7 +48,7 @@ export class Completions {
   /** The job keeps its slot while it waits. Rejects with the error that must end the attempt. */
   async addSteps(held: HeldJob, change: Change): Promise<number> {
     const goOn = (): boolean => !held.decided && this.mayRepeat(held);
-    const { end, stepCount } = await sendSteps(this.service, held.job, change, goOn);
+    const { end, stepCount } = await sendSteps(this.service, held.job, change, goOn, this.onStream);
     if (end === 'done') return stepCount;
     if (end === 'lost') {
       const why = 'its step could not be stored';

@@ -35,6 +35,7 @@ export interface Running {
 /** Each abandoned handler may hold memory and sockets. */
 export const ABANDONED_MAX = 1_000;
 const BLOCKED_MS = 2_000;
+const OVERDUE_MS = 500;
 const DAY_MS = 86_400_000;
 
 /** Of all workers of the process, which share one listener for its exit. */
@@ -49,11 +50,18 @@ function names(jobs: Iterable<Running>): string {
 }
 
 export class RunningJobs<Call extends Running = Running> {
-  /** Those that take a slot. */
-  readonly active = new Set<Call>();
+  /**
+   * Those that take a slot. Each tick replaces the set: once V8 has moved one to the old generation,
+   * its outgrown tables keep every former member alive until a full collection.
+   */
+  active = new Set<Call>();
   readonly abandoned = new Set<Call>();
-  /** Jobs whose handlers ran since the last tick: one of them may have blocked the event loop. */
-  private ran = new Set<Call>();
+  /**
+   * The calls that ended while a tick was overdue: one of them may have blocked the event loop.
+   * Keeping every call until the next tick would double a busy worker's memory.
+   */
+  private readonly endedLate: Call[] = [];
+  private tickAt = performance.now();
 
   constructor(
     private readonly limits: Limits,
@@ -70,22 +78,24 @@ export class RunningJobs<Call extends Running = Running> {
 
   add(held: Call): void {
     this.active.add(held);
-    this.ran.add(held);
   }
 
   delete(held: Call): void {
     this.active.delete(held);
     this.abandoned.delete(held);
+    if (performance.now() - this.tickAt > OVERDUE_MS) this.endedLate.push(held);
   }
 
   /** Gives the signals that are due. Returns the jobs whose handlers it has abandoned. */
   tick(blockedMs: number): Call[] {
+    this.active = new Set(this.active);
+    const ended = this.endedLate.splice(0);
     if (blockedMs > BLOCKED_MS) {
-      const message = `a handler blocked the event loop for ${describe(blockedMs)}: ${names(this.ran)}`;
-      this.report({ kind: 'blocked', message, job: [...this.ran][0]?.job });
+      const ran = [...ended, ...this.active];
+      const message = `a handler blocked the event loop for ${describe(blockedMs)}: ${names(ran)}`;
+      this.report({ kind: 'blocked', message, job: ran[0]?.job });
     }
-    this.ran = new Set(this.active);
-    const now = performance.now();
+    const now = (this.tickAt = performance.now());
     const hung: Call[] = [];
     for (const held of this.active) {
       if (held.decided) continue;

@@ -9,11 +9,7 @@ import { TICK_MS } from './arrivals';
 import { toDuration } from '../model/duration';
 import { type HoldfastError, fromStatus } from '../model/errors';
 import type { Status } from '../generated/google/rpc/status';
-import {
-  type CompleteRequest,
-  type LeaseResult,
-  ReleaseMode,
-} from '../generated/holdfast/v1/settle';
+import { type LeaseResult, ReleaseMode } from '../generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from '../generated/holdfast/v1/work';
 import type { FailureReport, Lease, WorkResult } from '../generated/holdfast/v1/job';
 import { ITEMS_MAX } from '../model/limits';
@@ -41,8 +37,9 @@ interface Entry extends Unsettled {
   perhapsDone: boolean;
 }
 
-/** The end of a single try on a stream: an error, none, or no answer. */
-export type Tried = HoldfastError | undefined | 'unanswered';
+export type Try = Pick<Settlement, 'completeJob' | 'addSteps'>;
+/** The end of a single try on a stream: an error, the job's count of rows, or no answer. */
+export type Tried = HoldfastError | number | 'unanswered';
 
 interface Sent {
   entries: Entry[];
@@ -60,7 +57,7 @@ const RETRY_MS = 200;
 
 export class Settlements {
   private unsent: Entry[] = [];
-  private toTry: { completeJob: CompleteRequest; tried: (end: Tried) => void }[] = [];
+  private toTry: { action: Try; tried: (end: Tried) => void }[] = [];
   private readonly sent = new Map<bigint, Sent>();
   private sequence = 0n;
 
@@ -89,9 +86,9 @@ export class Settlements {
     });
   }
 
-  /** Sends a small Complete on the next stream, and never repeats it. */
-  tryOnce(completeJob: CompleteRequest): Promise<Tried> {
-    return new Promise((tried) => this.toTry.push({ completeJob, tried }));
+  /** Sends a small request with the next message, and never repeats it. */
+  tryOnce(action: Try): Promise<Tried> {
+    return new Promise((tried) => this.toTry.push({ action, tried }));
   }
 
   /**
@@ -105,9 +102,10 @@ export class Settlements {
     const deletions: Entry[] = [];
     const settlements = this.toTry
       .splice(0, TRIES_PER_MESSAGE)
-      .map(({ completeJob, tried }): Settlement => ({
+      .map(({ action, tried }): Settlement => ({
         sequence: this.remember([], stream, tried),
-        completeJob,
+        completeJob: action.completeJob,
+        addSteps: action.addSteps,
       }));
     let room = RESULT_BYTES_PER_MESSAGE;
     for (const entry of this.unsent) {
@@ -145,8 +143,9 @@ export class Settlements {
     if (sent === undefined) return 0;
     this.sent.delete(sequence);
     const status = result.error ?? itemError(result.results, 0);
-    sent.tried?.(status && fromStatus(status));
-    sent.entries.forEach((entry, i) => {
+    sent.tried?.(status ? fromStatus(status) : (result.stepCount ?? 0));
+    // The map's outgrown tables may refer to `sent` until a full garbage collection.
+    sent.entries.splice(0).forEach((entry, i) => {
       this.answer(entry, result.error ?? itemError(result.results, i));
     });
     return sent.owedMs;
@@ -154,6 +153,8 @@ export class Settlements {
 
   /** What the stream has not answered is to be sent elsewhere. */
   left(stream: WorkStream): void {
+    // A call may succeed long before the next stream does.
+    for (const { tried } of this.toTry.splice(0)) tried('unanswered');
     for (const [sequence, sent] of this.sent) {
       if (sent.stream !== stream) continue;
       this.sent.delete(sequence);

@@ -18,7 +18,7 @@ import { PrefetchCheck } from './prefetch_check';
 import { ABANDONED_MAX, type RunningJobs } from './running_jobs';
 import { RowCache } from './row_cache';
 import { Runs } from './runs';
-import { Settlements, settleAlone } from './settlements';
+import { Settlements, type Tried, type Try, settleAlone } from './settlements';
 import { SharedSlots, sharedJobsMax } from './shared_slots';
 import { SingleSlots } from './single_slots';
 import type { Loop, Slots } from './slots';
@@ -76,7 +76,13 @@ export class WorkLoop implements Conversation, Loop {
       : new SharedSlots(this, calls);
     this.running = this.slots.running;
     const mayWait = (): boolean => !this.over && !this.isStopOverdue;
-    this.completions = new Completions(nodes, options, mayWait, () => this.connection.flush());
+    this.completions = new Completions(
+      nodes,
+      options,
+      mayWait,
+      () => this.connection.flush(),
+      (action) => this.tryOnStream(action),
+    );
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
     const onCancel = (held: HeldJob): void => this.cancelled(held);
     this.holder = {
@@ -226,18 +232,20 @@ export class WorkLoop implements Conversation, Loop {
   }
 
   private async complete(held: HeldJob, verdict: Verdict): Promise<void> {
-    const end = await this.completions.send(held, verdict, (request) => {
-      if (this.over || this.connection.stream === undefined) return undefined;
-      const trying = this.settlements.tryOnce(request);
-      this.connection.flush();
-      return trying;
-    });
+    const end = await this.completions.send(held, verdict);
     if (typeof end !== 'string' && end.kind === 'bury') held.burial = end;
     if (end === 'replay') this.settled(held, { kind: 'suspend' }, 'done');
     else if (typeof end === 'string') this.settled(held, verdict, end);
     else await this.conclude(held, end);
     this.completions.jobs.delete(held);
     this.changed();
+  }
+
+  private tryOnStream(action: Try): Promise<Tried> | undefined {
+    const { stream } = this.connection;
+    if (this.over || !stream || (action.addSteps && !stream.addsSteps)) return undefined;
+    this.connection.flush();
+    return this.settlements.tryOnce(action);
   }
 
   private get isStopOverdue(): boolean {

@@ -1,11 +1,13 @@
 // One Work stream to one node. Writes one message at a time; what happens meanwhile goes into the
 // next one.
 
-import type { Metadata, ServiceError } from '@grpc/grpc-js';
-import { type HoldfastError, fromServiceError, fromStatus } from '../model/errors';
-import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
-import type { Node, WorkCall } from '../transport/node';
-import { onResponseEnd } from '../transport/response_end';
+import type { HoldfastError } from '../model/errors';
+import { WorkRequest, type WorkResponse } from '../generated/holdfast/v1/work';
+import { StatusCode } from '../model/status_code';
+import { fromEnding } from '../transport/headers';
+import { toBytes } from '../transport/messages';
+import type { Node } from '../transport/node';
+import type { Rpc } from '../transport/rpc';
 import type { StreamWatch } from './stream_watch';
 
 export interface StreamOwner {
@@ -23,6 +25,8 @@ export class WorkStream {
   abandoned = 0;
   /** The node can skip queues. */
   canSkip = false;
+  /** The node takes steps on this stream. */
+  addsSteps = false;
   /** The queues that it skips, with spaces between them. */
   skipped = '';
   subscribed = false;
@@ -34,7 +38,7 @@ export class WorkStream {
   follows = false;
   /** Jobs have come since the leader was last asked for. */
   isBusy = false;
-  private call: WorkCall | undefined;
+  private call: Rpc | undefined;
   private writing = false;
   private closing = false;
   private over = false;
@@ -47,26 +51,16 @@ export class WorkStream {
 
   /** `queue`: whose leader it follows. `rejected`: the warnings that fail the subscription. */
   async open(queue: string | undefined, rejected: string): Promise<void> {
-    const call = await this.node.work(queue, rejected);
-    if (this.over) {
-      call.on('error', () => undefined);
-      call.cancel();
-      return;
-    }
-    this.call = call;
-    call.on('data', (response: WorkResponse) => this.receive(response));
-    const { name } = this.node;
-    call.on('metadata', (headers: Metadata) => {
-      // After an empty error page, grpc-js reports nothing until both directions have ended.
-      if (!String(headers.get('content-type')).startsWith('application/grpc')) this.halfClose();
-      else onResponseEnd(call, () => this.halfClose());
+    this.call = await this.node.work(queue, rejected, {
+      message: (response) => this.receive(response),
+      ended: (end) => {
+        // A node sends its window before it ends a stream without an error.
+        const isClean = end.code === StatusCode.OK && this.answered;
+        this.end(isClean ? undefined : fromEnding(end, this.node.name));
+      },
     });
-    call.on('error', (error: ServiceError) => this.end(fromServiceError(error, name)));
-    // A node sends its window before it ends a stream without an error.
-    call.on('end', () =>
-      this.end(this.answered ? undefined : fromStatus({ code: 0 }, undefined, name)),
-    );
-    this.flush();
+    if (this.over) this.call.cancel();
+    else this.flush();
   }
 
   /** Writes what there is to say, now or after the message that is being written. */
@@ -74,15 +68,11 @@ export class WorkStream {
     if (this.call === undefined || this.writing || this.over) return;
     const request = this.closing ? undefined : this.owner.compose(this);
     if (request !== undefined) {
-      this.writing = true;
-      this.call.write(request, () => {
-        this.writing = false;
-        this.flush();
-      });
+      this.write(this.call, request);
     } else if (this.closing) {
       this.closing = false;
       this.writing = true;
-      this.call.end();
+      this.call.halfClose();
     }
   }
 
@@ -97,12 +87,25 @@ export class WorkStream {
     this.end(error);
   }
 
+  private write(call: Rpc, request: WorkRequest): void {
+    this.writing = true;
+    try {
+      call.send(toBytes(WorkRequest, request), () => {
+        this.writing = false;
+        this.flush();
+      });
+    } catch (error) {
+      call.fail(`Request message serialization failed: ${String(error)}`, StatusCode.INTERNAL);
+    }
+  }
+
   private receive(response: WorkResponse): void {
     if (this.over) return;
     this.answered = true;
     this.watch.heard();
     this.node.succeeded();
     if (response.window?.skipsQueues) this.canSkip = true;
+    if (response.window?.addsSteps) this.addsSteps = true;
     this.credits -= response.jobs?.length ?? 0;
     if (response.jobs?.length) this.isBusy = true;
     if (response.pushingStopped) this.pushingStopped = true;

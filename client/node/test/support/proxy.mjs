@@ -5,8 +5,8 @@ import { connect, constants, createServer } from 'node:http2';
 import { createRequire } from 'node:module';
 
 const load = createRequire(import.meta.url);
-const { ErrorInfo } = load('../../dist/generated/google/rpc/error_details.js');
-const { Status } = load('../../dist/generated/google/rpc/status.js');
+const { ErrorInfo } = load('../../dist/modules/generated/google/rpc/error_details.js');
+const { Status } = load('../../dist/modules/generated/google/rpc/status.js');
 
 /** The headers of an error from Holdfast itself. */
 export function ownStatus(code, reason, message) {

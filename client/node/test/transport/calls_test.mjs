@@ -4,11 +4,13 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Client, HoldfastError, Item } from '../../dist/index.mjs';
+import { Client, HoldfastError, Item } from '../../dist/modules/index.js';
 import { all, startCluster, until } from '../support/cluster.mjs';
 import { startProgram } from '../support/program.mjs';
 
-const { EnqueueStream } = createRequire(import.meta.url)('../../dist/transport/enqueue_stream.js');
+const { EnqueueStream } = createRequire(import.meta.url)(
+  '../../dist/modules/transport/enqueue_stream.js',
+);
 const LIMIT = { timeout: 120_000 };
 
 let cluster;
@@ -230,4 +232,16 @@ test('a node of an older version gets no newer field', LIMIT, async (t) => {
   assert.equal((await all(hf.listBatches('older'))).length, 1);
   old.mock.restore();
   await addStrict();
+});
+
+test('a stream serves a token function until the token changes', LIMIT, async (t) => {
+  let token = '';
+  const hf = new Client(cluster.endpoints, { token: () => token });
+  t.after(() => hf.close());
+  await onStream(t, hf, () => hf.enqueue('other'));
+  const stream = hf.service.current.enqueues;
+  const { mock } = t.mock.method(stream, 'send');
+  token = 'another';
+  await hf.enqueue('other');
+  assert.deepEqual([mock.callCount(), stream.over], [0, true]);
 });

@@ -6,14 +6,14 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 
 const load = createRequire(import.meta.url);
-const { Deadlines } = load('../../dist/transport/deadlines.js');
+const { Deadlines } = load('../../dist/modules/transport/deadlines.js');
 const { DEADLINE_MS, Demand, EnqueueStream, IDLE_MS, SILENCE_MS_MAX } = load(
-  '../../dist/transport/enqueue_stream.js',
+  '../../dist/modules/transport/enqueue_stream.js',
 );
-const { EnqueueRequest } = load('../../dist/generated/holdfast/v1/enqueue.js');
-const { NodeHints } = load('../../dist/transport/node_hints.js');
-const realTime = load('../../dist/model/real_time.js');
-const { toBytes } = load('../../dist/transport/rpc.js');
+const { EnqueueRequest } = load('../../dist/modules/generated/holdfast/v1/enqueue.js');
+const { NodeHints } = load('../../dist/modules/transport/node_hints.js');
+const realTime = load('../../dist/modules/model/real_time.js');
+const { toBytes } = load('../../dist/modules/transport/messages.js');
 
 /** Runs `body` with a clock that starts at 0. `body` must not be asynchronous. */
 function withClock(t, body) {

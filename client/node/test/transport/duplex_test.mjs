@@ -8,9 +8,9 @@ import { test } from 'node:test';
 import { startProgram } from '../support/program.mjs';
 
 const load = createRequire(import.meta.url);
-const { Credentials } = load('../../dist/transport/credentials.js');
-const { Duplex } = load('../../dist/transport/duplex.js');
-const { Node } = load('../../dist/transport/node.js');
+const { Credentials } = load('../../dist/modules/transport/credentials.js');
+const { Duplex } = load('../../dist/modules/transport/duplex.js');
+const { Node } = load('../../dist/modules/transport/node.js');
 const LIMIT = { timeout: 120_000 };
 const EMPTY_MESSAGE = Buffer.alloc(5);
 
@@ -88,7 +88,7 @@ test('a refused connection and a cancel during the connect end the stream', LIMI
 test('a stream keeps the process alive exactly while an answer is due', LIMIT, async (t) => {
   const { server, endpoint } = await listen(t);
   const module = (name) =>
-    JSON.stringify(new URL(`../../dist/transport/${name}.js`, import.meta.url).href);
+    JSON.stringify(new URL(`../../dist/modules/transport/${name}.js`, import.meta.url).href);
   const source = `import { Credentials } from ${module('credentials')};
     import { Duplex } from ${module('duplex')};
     const credentials = new Credentials();

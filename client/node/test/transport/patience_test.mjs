@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
-import { Client } from '../../dist/index.mjs';
+import { Client } from '../../dist/modules/index.js';
 
 const load = createRequire(import.meta.url);
-const { noAnswer } = load('../../dist/model/errors.js');
-const { HEARTBEAT, clockOf } = load('../../dist/job/renewal/lease_table.js');
-const { Node } = load('../../dist/transport/node.js');
-const { Patience } = load('../../dist/transport/patience.js');
-const { StreamWatch } = load('../../dist/worker/stream_watch.js');
+const { noAnswer } = load('../../dist/modules/model/errors.js');
+const { HEARTBEAT, clockOf } = load('../../dist/modules/job/renewal/lease_table.js');
+const { Node } = load('../../dist/modules/transport/node.js');
+const { Patience } = load('../../dist/modules/transport/patience.js');
+const { StreamWatch } = load('../../dist/modules/worker/stream_watch.js');
 
 /** Returns a function that makes a call whose attempts take these times, and returns their limits. */
 function fiveNodes(t, leader) {

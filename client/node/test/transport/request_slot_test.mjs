@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 
-const { RequestSlot } = createRequire(import.meta.url)('../../dist/transport/request_slot.js');
+const { RequestSlot } = createRequire(import.meta.url)(
+  '../../dist/modules/transport/request_slot.js',
+);
 
 test('a number is the count of calls and nine random digits', () => {
   const slot = new RequestSlot();

@@ -6,12 +6,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { Client, Skip, Worker } from '../../dist/index.mjs';
+import { Client, Skip, Worker } from '../../dist/modules/index.js';
 import { all, startCluster, until } from '../support/cluster.mjs';
 
 const load = createRequire(import.meta.url);
-const { Blocked } = load('../../dist/worker/blocked.js');
-const { WorkLoop } = load('../../dist/worker/work_loop.js');
+const { Blocked } = load('../../dist/modules/worker/blocked.js');
+const { WorkLoop } = load('../../dist/modules/worker/work_loop.js');
 
 let cluster;
 let client;
@@ -285,7 +285,7 @@ test('a server that ignores strict is named', async (t) => {
 
 /** Runs split.mjs. It dies in one call of the batch, if `point` names one. */
 function startSplit(t, point) {
-  const entry = JSON.stringify(new URL('../../dist/index.mjs', import.meta.url).href);
+  const entry = JSON.stringify(new URL('../../dist/modules/index.js', import.meta.url).href);
   const crash = `
     const call = hf.service.call.bind(hf.service);
     hf.service.call = async (method, request, options) => {

@@ -4,10 +4,11 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Bury, Client, Snooze, Worker, startTemporaryNode } from '../../dist/index.mjs';
+import { Bury, Client, Snooze, Worker, startTemporaryNode } from '../../dist/modules/index.js';
+import { RunningJobs } from '../../dist/modules/worker/running_jobs.js';
 import { until } from '../support/cluster.mjs';
 
-const { Settlements } = createRequire(import.meta.url)('../../dist/worker/settlements.js');
+const { Settlements } = createRequire(import.meta.url)('../../dist/modules/worker/settlements.js');
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc');
 
@@ -39,4 +40,16 @@ test("a handler's variables are freed before its job is settled", async (t) => {
       await until(() => (collect(), local.deref() === undefined), 5_000);
     });
   }
+});
+
+// A busy worker once kept thousands of them.
+test('a finished job is freed before the next tick', async (t) => {
+  const { mock } = t.mock.method(performance, 'now', () => 0);
+  const running = new RunningJobs({});
+  t.after(() => running.close());
+  const held = new WeakRef({});
+  running.add(held.deref());
+  running.delete(held.deref());
+  mock.restore();
+  await until(() => (collect(), held.deref() === undefined), 5_000);
 });

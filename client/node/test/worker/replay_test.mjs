@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bury, Retry, StepFailed } from '../../dist/index.mjs';
-import { noteSuspension, watchForStall } from '../../dist/job/workflow/cleanup.js';
-import { rebuild, toStoredError } from '../../dist/job/workflow/step_errors.js';
-import { RowCache, extend } from '../../dist/worker/row_cache.js';
+import { noteSuspension, watchForStall } from '../../dist/modules/job/workflow/cleanup.js';
+import { rebuild, toStoredError } from '../../dist/modules/job/workflow/step_errors.js';
+import { RowCache, extend } from '../../dist/modules/worker/row_cache.js';
 import { until } from '../support/cluster.mjs';
 import { inTurn, sharedNode } from '../support/workflow_lab.mjs';
-import realTime from '../../dist/model/real_time.js';
+import realTime from '../../dist/modules/model/real_time.js';
 
 const startLab = sharedNode();
 let queues = 0;

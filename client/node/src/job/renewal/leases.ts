@@ -30,7 +30,8 @@ export class Leases {
   private readonly owners = new Map<number, Owner>();
   private readonly pending = new Map<bigint, PendingUpdate>();
   private lastOwner = 0;
-  private readonly listeners = new Map<number, { stamp: bigint; onNews: OnNews }>();
+  /** By slot. The outgrown tables of a Map would keep finished jobs alive. */
+  private readonly listeners: ({ stamp: bigint; onNews: OnNews } | undefined)[] = [];
   private thread: Thread | undefined;
   private started: Promise<void> | undefined;
   private refresh: NodeJS.Timeout | undefined;
@@ -84,7 +85,7 @@ export class Leases {
     onNews: OnNews,
   ): HeldLease {
     const held = this.table.add(lease.jobId ?? 0n, lease.token ?? 0n, remainingMs, lengthMs, owner);
-    this.listeners.set(held.slot, { stamp: held.stamp, onNews });
+    this.listeners[held.slot] = { stamp: held.stamp, onNews };
     return held;
   }
 
@@ -94,7 +95,7 @@ export class Leases {
   }
 
   remove(held: HeldLease): void {
-    if (this.listeners.get(held.slot)?.stamp === held.stamp) this.listeners.delete(held.slot);
+    if (this.listeners[held.slot]?.stamp === held.stamp) this.listeners[held.slot] = undefined;
     this.table.remove(held);
   }
 
@@ -146,7 +147,7 @@ export class Leases {
   }
 
   private notify({ slot, stamp, news }: LeaseNotice): void {
-    const listener = this.listeners.get(slot);
+    const listener = this.listeners[slot];
     if (listener?.stamp === stamp) listener.onNews(news);
   }
 }
