@@ -79,7 +79,7 @@ class CrossingsTest(PendingCase):
         self.node.restart().wait_ready()
         self.node.wait_until(lambda: "delayed" not in self.counts("q"))
         taken = self.node.call("Reserve", queues=["q"], max_jobs=1000)["jobs"]
-        self.assertEqual([job["id"] for job in taken], [each["job_id"] for each in added[::2]])
+        self.assertEqual([job["id"] for job in taken], [each["job_id"] for each in added])
 
     def test_tasks_neither_run_nor_move_it(self) -> None:
         job, _ = self.begin()

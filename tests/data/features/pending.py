@@ -52,7 +52,7 @@ class Pending(Feature):
         expect(bodies(self._take("open-groups")), ["third"])
 
     def check_a_year_later(self, notes: Notes) -> None:
-        queues = {"open-keys": ["new"], "open-jobs": ["undone", "later"],
+        queues = {"open-keys": ["old", "new"], "open-jobs": ["undone", "later"],
                   "open-groups": ["first", "second", "third"]}
         self._node.wait_until(lambda: all(
             self._node.call("GetQueue", name=self._name(queue))["counts"]["delayed"] == "0"

@@ -12,8 +12,6 @@
 namespace holdfast::sim {
 namespace {
 
-constexpr JobId kReplacesAnyJob(kJobIdEnd);
-
 std::string NameInQueue(std::string_view queue, std::string_view name) {
   return name.empty() ? "" : absl::StrCat(std::string(queue), " ", std::string(name));
 }
@@ -62,7 +60,7 @@ void PendingJudge::JudgeEnqueue(const EnqueueCommand& enqueue, const Outcome& ou
                           .deadline = is_pending ? now_ + enqueue.pending.timeout : LogTime()};
     ItemOutcome right;
     right.job = item.job;
-    if (!is_pending) right = Admit(item.job, job, kReplacesAnyJob);
+    if (!is_pending) right = Admit(item.job, job, By::kEnqueue);
     ExpectResult(item, right);
     if (!right.deduplicated) jobs_[item.job] = job;
   }
@@ -87,7 +85,7 @@ void PendingJudge::JudgeSettlement(const SettlePendingCommand& settle, const Out
       jobs_.erase(found);
     } else {
       ++queued_.stats().pending_releases;
-      ExpectResult(outcome.items[i], Release(id, kReplacesAnyJob));
+      ExpectResult(outcome.items[i], Release(id, By::kRelease));
     }
   }
 }
@@ -100,29 +98,33 @@ void PendingJudge::JudgeTimeouts() {
     if (!IsPending(RowNow(queued_, id).value_or(Job()))) taken.emplace(job.deadline, id);
   }
   queued_.stats().pending_timeouts += taken.size();
-  for (const auto& [deadline, id] : taken) Release(id, id);
+  for (const auto& [deadline, id] : taken) Release(id, By::kTimeout);
 }
 
-ItemOutcome PendingJudge::Admit(JobId id, const ModelJob& job, JobId replaces_max) {
+ItemOutcome PendingJudge::Admit(JobId id, const ModelJob& job, By by) {
   ItemOutcome right;
   right.job = id;
   if (job.key.empty()) return right;
   JobId& last = last_of_key_[job.key];
   const bool is_live = jobs_.contains(last);
-  if (is_live && job.on_repeat == OnRepeat::kReplace && last <= replaces_max && !WasLeased(last)) {
-    jobs_.erase(last);
-    right.replaced = true;
-  } else if (is_live || (last != JobId() && job.scope == DedupScope::kWindow)) {
+  const bool is_taken = is_live || (last != JobId() && job.scope == DedupScope::kWindow);
+  const bool would_replace = is_live && job.on_repeat == OnRepeat::kReplace && !WasLeased(last);
+  const bool is_late = by != By::kEnqueue && last > id;
+  if (would_replace ? by == By::kTimeout && is_late : is_taken) {
     right.job = last;
     right.deduplicated = true;
+    return right;
   }
-  last = right.job;
+  // It must not cost a committed job, so it runs without its key.
+  if (by == By::kTimeout || (would_replace && is_late)) return right;
+  right.replaced = would_replace;
+  jobs_.erase(std::exchange(last, id));
   return right;
 }
 
-ItemOutcome PendingJudge::Release(JobId id, JobId replaces_max) {
+ItemOutcome PendingJudge::Release(JobId id, By by) {
   ModelJob& job = jobs_.at(id);
-  const ItemOutcome right = Admit(id, job, replaces_max);
+  const ItemOutcome right = Admit(id, job, by);
   if (right.deduplicated || right.replaced) ++queued_.stats().pending_repeats;
   if (right.deduplicated) {
     jobs_.erase(id);

@@ -8,6 +8,7 @@
 #ifndef HOLDFAST_TESTS_SIM_PENDING_PENDING_JUDGE_H_
 #define HOLDFAST_TESTS_SIM_PENDING_PENDING_JUDGE_H_
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -30,6 +31,7 @@ class PendingJudge {
   void Judge(const AppliedCommand& command);
 
  private:
+  enum class By : uint8_t { kEnqueue, kRelease, kTimeout };
   struct ModelJob {
     std::string key = {};  // with its queue; empty: none
     DedupScope scope = DedupScope::kDone;
@@ -46,9 +48,9 @@ class PendingJudge {
   void JudgeTimeouts();
   void JudgeHandOut(JobId id);
   void CompareRows() const;
-  // Applies the job's key, and returns the right result. Jobs above `replaces_max` stay.
-  ItemOutcome Admit(JobId id, const ModelJob& job, JobId replaces_max);
-  ItemOutcome Release(JobId id, JobId replaces_max);
+  // Applies the job's key, and returns the right result.
+  ItemOutcome Admit(JobId id, const ModelJob& job, By by);
+  ItemOutcome Release(JobId id, By by);
   void ExpectResult(const ItemOutcome& actual, const ItemOutcome& right) const;
   bool WasLeased(JobId id) const;
   bool IsReady(JobId id) const;
