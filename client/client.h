@@ -49,6 +49,7 @@
 #include "client/job_result.h"
 #include "client/nodes.h"
 #include "client/pending_handle.h"
+#include "client/pending_renewer.h"
 #include "client/routes.h"
 #include "client/status.h"
 #include "grpcpp/grpcpp.h"
@@ -126,7 +127,8 @@ class Client {
   // Adds a job inside a database transaction. It runs after its release, or `timeout` (1 s to 1 h)
   // after its last renewal. Errors: as Enqueue; UNIMPLEMENTED below feature level 8.
   absl::StatusOr<PendingHandle> EnqueuePending(const std::string& queue, std::string body,
-                                               absl::Duration timeout, EnqueueOptions options = {});
+                                               EnqueueOptions options = {},
+                                               absl::Duration timeout = absl::Minutes(1));
   // Leases the next job. Returns no job if none becomes ready within `wait`, at most a day.
   absl::StatusOr<std::optional<JobHandle>> Reserve(const std::string& queue,
                                                    absl::Duration wait = absl::ZeroDuration());
@@ -344,6 +346,7 @@ class Client {
   const std::shared_ptr<JointCalls> joint_;  // nullptr: each call travels alone
   absl::once_flag stub_once_;
   std::unique_ptr<v1::Holdfast::Stub> stub_;  // of several nodes
+  PendingRenewer renewer_{this};              // last, because its thread uses the others
 };
 
 }  // namespace holdfast

@@ -140,8 +140,8 @@ absl::StatusOr<EnqueuedJob> Client::EnqueueWithResult(const std::string& queue, 
 }
 
 absl::StatusOr<PendingHandle> Client::EnqueuePending(const std::string& queue, std::string body,
-                                                     absl::Duration timeout,
-                                                     EnqueueOptions options) {
+                                                     EnqueueOptions options,
+                                                     absl::Duration timeout) {
   if (!IsUtf8(queue)) return NotUtf8("the queue", queue);
   CallHook(options_.inject, &options.attributes);
   v1::EnqueuePendingRequest request;
@@ -150,6 +150,7 @@ absl::StatusOr<PendingHandle> Client::EnqueuePending(const std::string& queue, s
   *request.add_jobs() = SpecWithoutBody(options);
   request.mutable_jobs(0)->set_body(std::move(body));
   if (absl::Status text = CheckJobText(request.jobs(0)); !text.ok()) return text;
+  if (absl::Status started = renewer_.Start(); !started.ok()) return started;
   const auto response = Call(&v1::Holdfast::Stub::EnqueuePending, std::move(request));
   if (!response.ok()) return response.status();
   if (response->results().empty()) return absl::InternalError("the response has no result");
@@ -158,7 +159,7 @@ absl::StatusOr<PendingHandle> Client::EnqueuePending(const std::string& queue, s
   v1::PendingJob job;
   job.set_job_id(added->id);
   job.set_token(response->token());
-  return PendingHandle(this, std::move(job));
+  return PendingHandle(this, &renewer_, job, timeout);
 }
 
 std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueItems(const std::string& queue,

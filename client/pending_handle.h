@@ -1,44 +1,49 @@
 // A job that waits for the end of a database transaction (Client::EnqueuePending).
 //
-// It does not renew the job, and its destructor does nothing. A job that nobody settles runs when
-// its timeout ends, because its transaction may have committed.
+// The client renews the job until it is settled, or the last copy of its handle is destroyed. A job
+// that nobody settles then runs at its timeout, because its transaction may have committed.
 //
-// Errors of all calls: NOT_FOUND if the job is no longer pending. Idempotency: a repeat is
-// harmless. Thread-safety: thread-safe. Ownership: copyable. The client must outlive it.
+// Errors of both calls: NOT_FOUND if the job is no longer pending.
+// Idempotency: a repeat is harmless.
+// Thread-safety: thread-safe. Ownership: copyable. The client must outlive it.
 
 #ifndef HOLDFAST_CLIENT_PENDING_HANDLE_H_
 #define HOLDFAST_CLIENT_PENDING_HANDLE_H_
 
 #include <cstdint>
-#include <utility>
+#include <memory>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "client/enqueue_options.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 
 namespace holdfast {
 
 class Client;
+class PendingRenewer;
 
 class PendingHandle {
  public:
-  PendingHandle(Client* client, v1::PendingJob job) : client_(client), job_(std::move(job)) {}
-
   uint64_t id() const { return job_.job_id(); }
 
-  // Starts the timeout again.
-  absl::Status Renew() const { return Settle(v1::PENDING_ACTION_RENEW).status(); }
   // Lets the job run, after a commit. Its dedup key takes effect now, so it may be a duplicate.
-  absl::StatusOr<EnqueuedJob> Release() const { return Settle(v1::PENDING_ACTION_RELEASE); }
-  // Removes the job, after a rollback.
-  absl::Status Cancel() const { return Settle(v1::PENDING_ACTION_CANCEL).status(); }
+  // If the cluster cannot be reached, the timeout releases the job.
+  absl::StatusOr<EnqueuedJob> Release() const;
+  // Removes the job, after a rollback. If the cluster cannot be reached, call it again.
+  absl::Status Cancel() const;
 
  private:
+  friend class Client;
+
+  PendingHandle(Client* client, PendingRenewer* renewer, const v1::PendingJob& job,
+                absl::Duration timeout);
   absl::StatusOr<EnqueuedJob> Settle(v1::PendingAction action) const;
 
   Client* client_;
   v1::PendingJob job_;
+  std::shared_ptr<PendingRenewer> renewer_;  // its deleter only removes this job
 };
 
 }  // namespace holdfast

@@ -15,13 +15,15 @@ constexpr absl::Duration kKeepIdleRouteFor = absl::Minutes(1);
 constexpr absl::Duration kSweepRoutesEvery = absl::Seconds(1);
 
 // No queue has such a name.
-std::string RouteKeyOfLease(const v1::Lease& lease, uint32_t shards) {
+template <class Held>
+std::string RouteKeyOfLease(const Held& lease, uint32_t shards) {
   return absl::StrCat("#", lease.job_id() % shards);
 }
 
-std::string RouteKeyOfLeases(const google::protobuf::RepeatedPtrField<v1::Lease>& leases,
+template <class Held>
+std::string RouteKeyOfLeases(const google::protobuf::RepeatedPtrField<Held>& leases,
                              uint32_t shards) {
-  for (const v1::Lease& lease : leases) {
+  for (const Held& lease : leases) {
     if (lease.job_id() % shards != leases[0].job_id() % shards) return "";
   }
   return leases.empty() ? "" : RouteKeyOfLease(leases[0], shards);
@@ -30,6 +32,12 @@ std::string RouteKeyOfLeases(const google::protobuf::RepeatedPtrField<v1::Lease>
 }  // namespace
 
 std::string RouteKeyOf(const v1::EnqueueRequest& request, uint32_t) { return request.queue(); }
+std::string RouteKeyOf(const v1::EnqueuePendingRequest& request, uint32_t) {
+  return request.queue();
+}
+std::string RouteKeyOf(const v1::SettlePendingRequest& request, uint32_t shards) {
+  return RouteKeyOfLeases(request.jobs(), shards);
+}
 std::string RouteKeyOf(const v1::ReserveRequest& request, uint32_t) {
   return request.queues_size() == 1 ? request.queues(0) : "";
 }

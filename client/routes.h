@@ -33,6 +33,8 @@ namespace holdfast {
 // The key of a request: its only queue, or the only shard of its leases. Empty: it is not routed.
 // REQUIRES: shards > 0.
 std::string RouteKeyOf(const v1::EnqueueRequest& request, uint32_t shards);
+std::string RouteKeyOf(const v1::EnqueuePendingRequest& request, uint32_t shards);
+std::string RouteKeyOf(const v1::SettlePendingRequest& request, uint32_t shards);
 std::string RouteKeyOf(const v1::ReserveRequest& request, uint32_t shards);
 std::string RouteKeyOf(const v1::DeleteRequest& request, uint32_t shards);
 std::string RouteKeyOf(const v1::ReleaseRequest& request, uint32_t shards);

@@ -42,18 +42,32 @@ TEST(CppHistory, MessageStartsItsJobOnceAndWaitsThere) {
 TEST(CppHistory, PendingJobRunsAndTakesItsKeyAtItsRelease) {
   Client client({.endpoint = std::getenv("NODES")});
   const auto begin = [&client] {
-    return client.EnqueuePending("open", "body", absl::Hours(1), {.dedup_key = "k"}).value();
+    return client.EnqueuePending("open", "body", {.dedup_key = "k"}).value();
   };
   const PendingHandle undone = begin();
   const PendingHandle twin = begin();
   const PendingHandle first = begin();
-  EXPECT_TRUE(first.Renew().ok());
   EXPECT_TRUE(undone.Cancel().ok());
   EXPECT_TRUE(absl::IsNotFound(undone.Release().status()));
   EXPECT_FALSE(client.Reserve("open").value().has_value());
   EXPECT_FALSE(first.Release().value().duplicate);
   EXPECT_EQ(twin.Release().value().id, first.id());
   EXPECT_EQ(client.Reserve("open").value().value().body(), "body");
+}
+
+TEST(CppHistory, PendingJobIsRenewedWhileItHasAHandle) {
+  Client client({.endpoint = std::getenv("NODES")});
+  const PendingHandle kept = client.EnqueuePending("renewed", "kept").value();
+  const auto until = [&] { return client.GetJob(kept.id()).value().pending_until().seconds(); };
+  const int64_t first = until();
+  // Each of these brings a round of renewals forward.
+  for (int i = 0; i < 60 && until() == first; ++i) {
+    ASSERT_TRUE(client.EnqueuePending("renewed", "dropped", {}, absl::Seconds(1)).ok());
+    JobHandle job = client.Reserve("renewed", kPatience).value().value();
+    ASSERT_EQ(job.body(), "dropped");
+    ASSERT_TRUE(job.Delete().ok());
+  }
+  EXPECT_GT(until(), first);
 }
 
 TEST(CppHistory, ProducerSeesProgressAndGetsTheResultOrTheError) {
