@@ -8,10 +8,10 @@
 
 #include "base/executor.h"
 #include "queue/model/command.h"
+#include "server/api/catch_up.h"
 #include "server/engine/engine.h"
 #include "server/services/calls/unary.h"
 #include "server/services/calls/worker_registry.h"
-#include "server/services/jobs/catch_up.h"
 #include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
 

@@ -9,8 +9,8 @@
 // Bounds: 8 MiB of steps in the command. Beyond that, the job is replayed.
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_SERVICES_JOBS_CATCH_UP_H_
-#define HOLDFAST_SERVER_SERVICES_JOBS_CATCH_UP_H_
+#ifndef HOLDFAST_SERVER_API_CATCH_UP_H_
+#define HOLDFAST_SERVER_API_CATCH_UP_H_
 
 #include "base/executor.h"
 #include "queue/model/command.h"
@@ -28,4 +28,4 @@ void CatchUpAndExecute(Engine* engine, Executor* loop, const Command& command, E
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_SERVICES_JOBS_CATCH_UP_H_
+#endif  // HOLDFAST_SERVER_API_CATCH_UP_H_

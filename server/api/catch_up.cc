@@ -1,4 +1,4 @@
-#include "server/services/jobs/catch_up.h"
+#include "server/api/catch_up.h"
 
 #include <cstddef>
 #include <cstdint>
