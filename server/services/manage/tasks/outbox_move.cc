@@ -124,7 +124,7 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                                   "a worker has taken an earlier job of its group");
     }
   }
-  // The order within a group is that of the ids, which the jobs get as they arrive.
+  // The jobs get new ids in the order of the command, and those order their group in the target.
   if (has_groups) {
     std::sort(plan.move.moves.begin(), plan.move.moves.end(),
               [&](const auto& a, const auto& b) { return places[a.job] < places[b.job]; });
