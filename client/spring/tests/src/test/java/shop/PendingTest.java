@@ -14,6 +14,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.ConnectionCallback;
+import org.springframework.transaction.TransactionException;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** H2 has no outbox, so its transactions add pending jobs. */
@@ -62,6 +65,30 @@ class PendingTest extends TransactionCase {
       })).hasMessageContaining("rollback-only");
     }
     assertThat(mails()).isEqualTo(customers()).isEmpty();
+  }
+
+  @Test
+  void failureCaughtJustBeforeTheCommitStillRollsBack() {
+    var listener = new TransactionSynchronization() {
+      @Override
+      public void beforeCommit(boolean readOnly) {
+        failToEnqueue();
+        db.update("INSERT INTO customer (name) VALUES ('ben')");
+      }
+    };
+    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
+      for (List<String> earlier : List.of(List.<String>of(), List.of("anna"))) {
+        assertThatThrownBy(() -> transactions.executeWithoutResult(transaction -> {
+          db.update("INSERT INTO customer (name) VALUES ('anna')");
+          if (transactions == jpa) {
+            entities.persist(Shop.Customer.named("cleo"));
+          }
+          earlier.forEach(name -> jobs.enqueue("mail", name));
+          TransactionSynchronizationManager.registerSynchronization(listener);
+        })).isInstanceOf(TransactionException.class);
+        assertThat(mails()).isEqualTo(customers()).isEmpty();
+      }
+    }
   }
 
   @Test

@@ -100,6 +100,32 @@ final class JdbcTransactions {
     }
   }
 
+  /**
+   * Undoes a rollback-only transaction that Spring is about to commit, and returns whether it did.
+   * At this point, Spring would commit first and report a rollback afterwards.
+   */
+  static boolean undoBeforeCommit() throws SQLException {
+    if (holders().size() != 1 || !holders().get(0).isRollbackOnly()) {
+      return false;
+    }
+    // JPA would flush its changes after a rollback of the connection.
+    for (Object held : TransactionSynchronizationManager.getResourceMap().values()) {
+      if (ClassUtils.hasMethod(held.getClass(), "getEntityManager")) {
+        Object jpa = StepWatch.call(StepWatch.call(held, "getEntityManager"), "getTransaction");
+        if ((boolean) StepWatch.call(jpa, "isActive")) {
+          StepWatch.call(jpa, "setRollbackOnly");
+          return true;
+        }
+      }
+    }
+    // A JdbcTemplate also binds a connection during a transaction on something else.
+    if (!(boolean) StepWatch.call(holders().get(0), "isTransactionActive")) {
+      return false;
+    }
+    holders().get(0).getConnection().rollback();
+    return true;
+  }
+
   /** Returns whether the thread has a savepoint whose rollback Spring would not report. */
   static boolean hasHiddenSavepoint() {
     return !REPORTS_SAVEPOINTS && holders().stream().anyMatch(

@@ -154,7 +154,7 @@ final class StepWatch implements StepTransaction {
     }
   }
 
-  private static Object call(Object target, String name, Connection... arguments) {
+  static Object call(Object target, String name, Connection... arguments) {
     var types = Collections.nCopies(arguments.length, Connection.class).toArray(Class<?>[]::new);
     var method = Objects.requireNonNull(
         ReflectionUtils.findMethod(target.getClass(), name, types), name);

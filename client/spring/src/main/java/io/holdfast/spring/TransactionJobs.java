@@ -3,6 +3,7 @@ package io.holdfast.spring;
 import io.grpc.Status;
 import io.holdfast.HoldfastException;
 import io.holdfast.PendingJob;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -86,6 +87,19 @@ final class TransactionJobs implements TransactionSynchronization {
     }
   }
 
+  /** Handles a failure in another beforeCommit callback. Spring ignores exceptions from here. */
+  @Override
+  public void beforeCompletion() {
+    try {
+      if (failure != null && HoldfastTemplate.HAS_JDBC && phase().equals("processCommit")
+          && JdbcTransactions.undoBeforeCommit()) {
+        cancelFrom(0);
+      }
+    } catch (SQLException error) {
+      LOG.error("could not roll back a transaction that failed to add a job", error);
+    }
+  }
+
   @Override
   public void afterCommit() {
     succeeded = true;
@@ -119,12 +133,15 @@ final class TransactionJobs implements TransactionSynchronization {
    * can commit. With JPA, a commit whose response was lost is ROLLED_BACK.
    */
   private static boolean hasRolledBack(int status) {
-    String phase = StackWalker.getInstance().walk(frames -> frames
+    return phase().equals("processRollback") || status == STATUS_ROLLED_BACK
+        && !(HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasBrokenConnection());
+  }
+
+  private static String phase() {
+    return StackWalker.getInstance().walk(frames -> frames
         .filter(one -> one.getClassName().equals(MANAGER))
         .map(StackWalker.StackFrame::getMethodName)
         .filter(name -> name.startsWith("process")).findFirst().orElse(""));
-    return phase.equals("processRollback") || status == STATUS_ROLLED_BACK
-        && !(HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasBrokenConnection());
   }
 
   private static Optional<TransactionJobs> current() {
