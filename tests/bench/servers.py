@@ -1,9 +1,8 @@
-"""Empty servers, for comparing our libraries with libraries on Redis."""
+"""An empty Redis, for comparisons with BullMQ."""
 
 import contextlib
 from collections.abc import Iterator
 
-from tests.clients.cluster import Cluster
 from tests.harness.ports import accepts, reserve_port
 from tests.harness.process import Process, StrPath, temporary_folder
 
@@ -19,14 +18,3 @@ def serve_redis(parent: StrPath | None = None) -> Iterator[str]:
     ):
         redis.wait_until(lambda: accepts(f"127.0.0.1:{port}"))
         yield f"127.0.0.1:{port}"
-
-
-@contextlib.contextmanager
-def serve(library: str, holdfast: str) -> Iterator[str]:
-    """Starts an empty server for the library, and yields its address."""
-    if library == "holdfast":
-        with Cluster(holdfast, nodes=1) as cluster:
-            yield cluster.endpoints
-    else:
-        with serve_redis() as address:
-            yield address
