@@ -15,7 +15,7 @@
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kSeeds = 26;  // workflows from 16 on, and pending jobs from 24 on
+constexpr uint64_t kSeeds = 28;  // workflows from 16 on, and pending jobs from 24 on
 constexpr size_t kCommands = 2000;
 
 // The streams must reach each of these (Oracle::used_rules).

@@ -70,8 +70,12 @@ class OraclePair {
     const bool delays = configure != nullptr && configure->delay_change.has_value();
     const bool retimes = delays || (configure != nullptr && configure->retimes_ttl);
     const TimedCommand expire = {{{}, ExpireCommand{.max = 3}}, timed.now};
-    std::string wrong = retimes ? StepOnce(expire) : "";
+    // The pass and the cancel of a batch race for the members, and either may end them.
+    const bool races =
+        is_retiming_ && std::holds_alternative<CancelBatchCommand>(timed.command.body);
+    std::string wrong = retimes || races ? StepOnce(expire) : "";
     if (wrong.empty()) wrong = StepOnce(timed);
+    is_retiming_ |= retimes;
     return wrong.empty() && delays ? StepOnce(expire) : wrong;
   }
 
@@ -114,6 +118,7 @@ class OraclePair {
     const Outcome& outcome = report.outcome = driver_.Apply(timed.command, timed.now);
     if (expire != nullptr) {
       const std::string wrong = ExpireAll(timed, outcome);
+      is_retiming_ = false;
       report.queues_with_groups = QueuesWithGroups();
       oracle_.Apply(timed.command, timed.now, &report);
       if (!oracle_.broken_rule().empty()) return oracle_.broken_rule();
@@ -341,6 +346,7 @@ class OraclePair {
 
   MachineDriver driver_;
   Oracle oracle_;
+  bool is_retiming_ = false;  // a pass may have begun since the last expire
   size_t complete_expires_ = 0;
 };
 
@@ -414,13 +420,18 @@ CommandStream Shrink(CommandStream stream,
     (DiffersInChild(prefix, differs) ? high : low) = middle;
   }
   stream.resize(high);
+  // At a lower level, the stream could differ only because no log may hold its commands.
+  const auto may_go = [](const TimedCommand& timed) {
+    return !std::holds_alternative<RaiseLevelCommand>(timed.command.body);
+  };
   int tries = kShrinkTriesMax;
   for (size_t chunk = std::max<size_t>(stream.size() / 2, 1); chunk >= 1; chunk /= 2) {
     for (size_t at = 0; at + chunk <= stream.size() && tries > 0; --tries) {
       CommandStream shorter = stream;
       const auto begin = shorter.begin() + static_cast<std::ptrdiff_t>(at);
-      shorter.erase(begin, begin + static_cast<std::ptrdiff_t>(chunk));
-      if (DiffersInChild(shorter, differs)) {
+      const auto end = begin + static_cast<std::ptrdiff_t>(chunk);
+      shorter.erase(std::remove_if(begin, end, may_go), end);
+      if (shorter.size() < stream.size() && DiffersInChild(shorter, differs)) {
         stream = std::move(shorter);
       } else {
         at += chunk;

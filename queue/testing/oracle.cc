@@ -399,7 +399,11 @@ Outcome Oracle::Do(const ReserveCommand& command) {
       broken_rule_ += "job " + std::to_string(job->id.value()) + " breaks: " + rule + "\n";
     }
     outcome.grants.push_back(LeaseFor(command, job));
-    if (!command.knows_waits && outcome.grants.size() < command.max) SetAsideFirstJobs(names);
+    if (command.knows_waits || outcome.grants.size() == command.max) continue;
+    // A run ends before a job that this worker must not get.
+    const Job next = groups == nullptr ? Job() : groups->Next().value_or(Job());
+    if (next.flow.needs_waits != 0 && next.group == job->group) groups->BeginReserve(now_);
+    SetAsideFirstJobs(names);
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
   return outcome;
