@@ -1,6 +1,7 @@
 """Tasks that are enqueued in a transaction, without an outbox."""
 
 import contextlib
+import os
 import threading
 import unittest
 import uuid
@@ -21,6 +22,10 @@ from settings import backend
 from shop.tasks import alert, echo
 
 from tests.harness import ports
+from tests.harness.node import Node
+from tests.harness.process import run, temporary_folder
+
+OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 
 
 @contextlib.contextmanager
@@ -225,6 +230,28 @@ class PendingTest(PendingCase):
             self.expect("pending", echo.enqueue())
         call.assert_called_once()
         self.assertIn("pending_unsupported", logs.output[0])
+
+    def test_at_level_7_a_task_ignores_its_transaction_and_warns(self) -> None:
+        binary, data = os.environ["HOLDFAST_BINARY"], f"{self.enterContext(temporary_folder())}/d"
+        run(binary, "backup", "restore", OLD_BACKUP, "--data-dir", data)
+        node = self.enterContext(Node(binary, data_dir=data))
+        node.cli("cluster", "upgrade", "--level", 7)
+        self.configure(ENDPOINTS=node.address, WARNINGS="error")
+        with self.assertRaisesRegex(HoldfastError, "pending_unsupported"), atomic():
+            echo.enqueue()
+        self.configure(ENDPOINTS=node.address)
+        with self.assertNoLogs("holdfast_queue", "WARNING"):
+            self.expect("ready", echo.enqueue())
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
+            for block in (rolled_back, atomic):
+                with block():
+                    self.expect("ready", echo.enqueue())
+        self.assertIn("pending_unsupported", logs.output[0])
+        self.assertEqual(self.hf.get_queue(self.prefix + "default").counts.ready, 3)
+        node.cli("cluster", "upgrade")
+        echo.get_backend().settings.lacks_pending_until -= 60
+        with atomic():
+            self.expect("pending", echo.enqueue())
 
 
 class PendingInTestCaseTest(PendingCase, django.test.TestCase):

@@ -5,6 +5,7 @@ import unittest
 import uuid
 from unittest import mock
 
+from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.test import override_settings
@@ -77,6 +78,21 @@ class PeriodicSyncTest(unittest.TestCase):
                          side_effect=responses), self.assertLogs("holdfast_queue")):
             self.manage({"a": YEARLY}, command="holdfast_worker")
             wait_until(self.stored)
+
+    def test_a_cron_with_both_day_fields_gets_a_warning(self) -> None:
+        for cron, warns in (("0 9 1-7 * mon", True), ("TZ=UTC 0 0 9 13 * 5", True),
+                            ("0 9 */2 1 mon", False), ("0 0 9 1 1 ?", False), ("@daily", False)):
+            one = backend(SCHEDULES={"a": {**YEARLY, "cron": cron}})
+            with override_settings(TASKS={"default": one}):
+                found = [message.id for message in checks.run_checks()]
+            self.assertEqual(found, ["holdfast.W001"] * warns, cron)
+        periodic(cron="0 9 1-7 * mon")(echo)
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
+            self.manage({}, command="holdfast_worker")
+        self.assertRegex(logs.output[0], "shop.tasks.echo .*either.*W001")
+        with (override_settings(SILENCED_SYSTEM_CHECKS=["holdfast.W001"]),
+              self.assertNoLogs("holdfast_queue", "WARNING")):
+            self.manage({})
 
     def test_mistakes(self) -> None:
         for change, text in (({"task": "shop.tasks.say"}, "not a task"), ({"crom": 1}, "crom"),

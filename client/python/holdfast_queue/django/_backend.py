@@ -19,7 +19,7 @@ from .._job._job_info import JobInfo
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from ._message import Message, UnknownTask
 from ._pending_tasks import AT_ONCE, add_job, note_read
-from ._periodic import declared
+from ._periodic import check_days, declared
 from ._receipts import note_job, receipts, refusal_of
 from ._search import NotLocated, follow, read_job, search
 from ._settings import Settings, settings_of
@@ -173,7 +173,7 @@ class HoldfastBackend(BaseTaskBackend):
             database = self.settings.database
             for name in self.queues:
                 self.settings.queue(name)
-            declared(self.alias, self.settings.schedules)
+            yield from check_days(declared(self.alias, self.settings.schedules))
         except (ImproperlyConfigured, ValueError) as error:
             yield checks.Error(str(error), id="holdfast.E002")
             return

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Callable, Literal, TypeVar
 
 from django.conf import settings
+from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
@@ -19,6 +20,7 @@ from ._message import Message
 T = TypeVar("T")
 
 NAME_PREFIX = "django."
+_CRON_FIELDS_MIN = 5
 
 
 @dataclass(frozen=True)
@@ -105,3 +107,17 @@ def declared(alias: str, schedules: Mapping[str, Any]) -> list[Periodic]:
     for one in _in_code.get(alias, {}).values():
         _add(known, one)
     return list(known.values())
+
+
+def check_days(tasks: Iterable[Periodic]) -> Iterator[Any]:
+    """Yields a system check's warning for each cron that would run more often than in Celery."""
+    for one in tasks:
+        fields = str(one.options.get("cron", "")).split()
+        if len(fields) >= _CRON_FIELDS_MIN and not {fields[-3][0], fields[-1][0]} & {"*", "?"}:
+            yield checks.Warning(
+                f"{one.name} runs when either the day of the month ({fields[-3]}) or the weekday "
+                f"({fields[-1]}) matches, whereas Celery's crontab needs both",
+                hint="For the first Monday, write * as the day and mon#1 as the weekday. "
+                "If you mean either, add holdfast.W001 to SILENCED_SYSTEM_CHECKS.",
+                id="holdfast.W001",
+            )

@@ -11,7 +11,7 @@ import time
 from .._client._schedules import ScheduleInfo
 from .._model._errors import HoldfastError
 from ._backend import HoldfastBackend
-from ._periodic import NAME_PREFIX, Periodic, declared
+from ._periodic import NAME_PREFIX, Periodic, check_days, declared
 
 log = logging.getLogger("holdfast_queue")
 
@@ -30,6 +30,10 @@ class ScheduleSync:
             (self._settings.queue(one.message.queue_name), one.name): one
             for one in declared(backend.alias, self._settings.schedules)
         }
+        # The system checks ran before the modules with tasks were loaded.
+        for warning in check_days(self.declared.values()):
+            if not warning.is_silenced():
+                log.warning("%s (%s). %s", warning.msg, warning.id, warning.hint)
 
     def stored(self) -> list[ScheduleInfo]:
         """The schedules of periodic tasks under the backend's prefix, of any project."""
