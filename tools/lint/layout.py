@@ -16,7 +16,7 @@ _FILES_MAX = {"cli": 10, "client/(node|python)(/.*)?": 40, "tests/sim": 60}
 _PACKAGE = "holdfast_queue"
 # From the bottom. `outbox` and `django` are public modules.
 _ORDER = ("_model", "_transport", "_job", "_client", "_worker", "outbox", "django", "_testing",
-          "_released_names", "_pytest_plugin", "__init__")
+          "_pytest_plugin", "__init__")
 
 
 def _imports(package: str, text: str) -> Iterator[tuple[int, str]]:

@@ -1,6 +1,8 @@
 """Client and worker for Holdfast, a replicated job queue."""
 
-from . import _released_names
+import importlib
+from typing import TYPE_CHECKING
+
 from ._client._aio import AsyncBatch, AsyncClient
 from ._client._batch import Batch
 from ._client._client import Client
@@ -28,6 +30,7 @@ from ._job._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
 from ._job._progress import Progress
 from ._job._step_rows import ChildFailed, ReceiveTimeout, StepFailed, StepInfo
 from ._job._tracing import trace_jobs
+from ._model import _released_names
 from ._model._attributes import JobEnvelope, TypedAttribute
 from ._model._codecs import Codec, TypedJson
 from ._model._declared import DataMismatch
@@ -42,11 +45,34 @@ from ._model._specs import EnqueueResult, Item
 from ._model._tasks import Task, TaskFailed
 from ._model._typed_queue import TypedQueue
 from ._model._workflow_info import BatchInfo, JobOrigin
-from ._testing._fake import FakeHoldfast
-from ._testing._temporary_node import TemporaryNode
-from ._testing._test_clock import DrainError, DrainResult
-from ._worker._options import WorkerStatus
-from ._worker._worker import Worker
+
+# Producers start sooner without these layers.
+_ON_DEMAND = {
+    "FakeHoldfast": "._testing._fake",
+    "TemporaryNode": "._testing._temporary_node",
+    "DrainError": "._testing._test_clock",
+    "DrainResult": "._testing._test_clock",
+    "WorkerStatus": "._worker._options",
+    "Worker": "._worker._worker",
+}
+
+if TYPE_CHECKING:
+    from ._testing._fake import FakeHoldfast
+    from ._testing._temporary_node import TemporaryNode
+    from ._testing._test_clock import DrainError, DrainResult
+    from ._worker._options import WorkerStatus
+    from ._worker._worker import Worker
+else:
+
+    def __getattr__(name: str) -> object:
+        if name not in _ON_DEMAND:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        found = globals()[name] = getattr(importlib.import_module(_ON_DEMAND[name], __name__), name)
+        return found
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_ON_DEMAND})
+
 
 _released_names.keep_released_names()
 

@@ -1,6 +1,9 @@
 """TLS, the token and the stream of enqueues, against servers of gRPC's own."""
 
+import asyncio
+import functools
 import logging
+import os
 import pathlib
 import re
 import select
@@ -19,9 +22,9 @@ import grpc
 from google.rpc import error_details_pb2, status_pb2
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
-from holdfast_queue import Client, HoldfastError
+from holdfast_queue import AsyncClient, Client, HoldfastError
 from holdfast_queue._model._protocol import METHODS, messages
-from holdfast_queue._transport import _shortcut
+from holdfast_queue._transport import _shortcut, _sockets
 from holdfast_queue._transport._calls import request_id_lifetime
 from holdfast_queue._transport._channel import ChannelOptions
 from holdfast_queue._transport._enqueue_stream import (
@@ -29,6 +32,7 @@ from holdfast_queue._transport._enqueue_stream import (
     _IDLE_CHECKS_MAX,
     _IDLE_S,
     EnqueueStream,
+    Flight,
 )
 from holdfast_queue._transport._nodes import Node, Nodes
 from holdfast_queue._transport._routes import Hint
@@ -107,14 +111,15 @@ def make_certificate() -> tuple[bytes, bytes]:
         return key.read_bytes(), certificate.read_bytes()
 
 
-def serve(test: unittest.TestCase, handler: Any, pair: Any = None) -> str:
+def serve(test: unittest.TestCase, handler: Any, pair: Any = None, client_ca: Any = None) -> str:
     """Returns the endpoint. pair: a key and a certificate for TLS."""
     server = grpc.server(futures.ThreadPoolExecutor(8))
     server.add_generic_rpc_handlers((handler,))
     if pair is None:
         port = server.add_insecure_port("127.0.0.1:0")
     else:
-        port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([pair]))
+        credentials = grpc.ssl_server_credentials([pair], client_ca, bool(client_ca))
+        port = server.add_secure_port("127.0.0.1:0", credentials)
     server.start()
     test.addCleanup(server.stop, 0)
     return f"127.0.0.1:{port}"
@@ -268,7 +273,7 @@ class StoppedShardTest(unittest.TestCase):
         self.assertTrue(1 <= waited <= time.monotonic() - began + 0.05, message)
 
 
-class StreamTest(unittest.TestCase):
+class StreamCase(unittest.TestCase):
     def setUp(self) -> None:
         freeze_streams(self)
         self.server = Enqueues()
@@ -325,6 +330,8 @@ class StreamTest(unittest.TestCase):
         for field in ("request_id", "request_id_in_slot", "request_id_lifetime", "queue", "jobs"):
             self.assertEqual(getattr(call, field), getattr(message, field))
 
+
+class StreamTest(StreamCase):
     def test_messages_go_on_beyond_the_first_window_of_http(self) -> None:
         hf = self.streaming_client()
         self.assertEqual({hf.enqueue("q", bytes(15_000)) for _ in range(20)}, {2})
@@ -372,11 +379,11 @@ class StreamTest(unittest.TestCase):
         self.addCleanup(stream.close)
         with listener.accept()[0] as node:
             node.sendall(bytes.fromhex("000000 04 00 00000000"))  # no settings
-            node.sendall(bytes.fromhex("000001 01 04 00000001 88"))  # the status 200
+            node.sendall(bytes.fromhex("000013 01 04 00000001 88 5f10") + b"application/grpc")
             node.sendall(bytes.fromhex("000005 00 00 00000001 0000000000"))  # an empty message
             wait_until(lambda: stream.is_open)
         self.assertTrue(select.select([stream._socket], [], [], PATIENCE_S)[0])
-        self.assertIsNone(stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S))
+        self.assertFalse(stream.send(messages.EnqueueStreamRequest(), Flight(0), PATIENCE_S))
         self.assertTrue(stream.is_over)
 
     def test_a_stream_that_has_grown_old_in_a_frozen_process_gets_no_job(self) -> None:
@@ -386,8 +393,43 @@ class StreamTest(unittest.TestCase):
             self.assertEqual(hf.enqueue("q", 0), 1)
         self.assertEqual(self.server.streamed, [])
 
-    def test_a_token_function_opens_no_stream(self) -> None:
-        self.assert_opens_no_stream(self.client(token=lambda: "secret"))
+    def test_each_job_has_the_current_token_of_a_function(self) -> None:
+        tokens, threads = ["old"], set()
+        hf = self.streaming_client(token=lambda: threads.add(threading.get_ident()) or tokens[-1])
+        self.assertEqual([hf.enqueue("q", 0), asyncio.run(AsyncClient(hf).enqueue("q", 0))], [2, 2])
+        tokens.append("new")
+        self.assertEqual(hf.enqueue("q", 0), 1)
+        hf._nodes.current.shortcut._next_open = 0
+        wait_until(lambda: hf.enqueue("q", 0) == 2)
+        self.assertEqual(self.server.tokens, ["Bearer old", "Bearer new"])
+        tokens.clear()
+        self.assertRaisesRegex(HoldfastError, "token function failed", hf.enqueue, "q", 0)
+        self.assertNotIn(threading.get_ident(), threads)
+
+    def test_instrumented_grpc_gets_all_enqueues(self) -> None:
+        traced = functools.wraps(grpc.insecure_channel)(functools.partial(grpc.insecure_channel))
+        with mock.patch("grpc.insecure_channel", traced):
+            self.assert_opens_no_stream(self.client())
+
+    def test_a_stream_presents_a_certificate_unless_only_grpc_has_it(self) -> None:
+        key, own = make_certificate()
+        self.endpoint = serve(self, self.server, (key, own), client_ca=own)
+        hf = self.streaming_client(tls={"ca": own, "cert": own, "key": key.decode()})
+        self.assertEqual(hf.enqueue("q", 0), 2)
+        self.assert_opens_no_stream(self.client(tls=grpc.ssl_channel_credentials(own, key, own)))
+
+    def test_a_stream_trusts_only_the_default_roots_of_grpc(self) -> None:
+        pair, options = make_certificate(), ChannelOptions(tls=True)
+        connect = functools.partial(_sockets.connect, serve(self, self.server, pair), options, 60)
+        self.assertTrue(_sockets.can_use_sockets(options))
+        self.addCleanup(_sockets._context.cache_clear)
+        with tempfile.NamedTemporaryFile(buffering=0) as file:
+            file.write(pair[1])
+            with mock.patch.dict(os.environ, SSL_CERT_FILE=file.name):
+                self.assertRaisesRegex(OSError, "CERTIFICATE_VERIFY_FAILED", connect)
+            _sockets._context.cache_clear()
+            with mock.patch.dict(os.environ, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=file.name):
+                connect().close()
 
     def test_a_program_that_sigpipe_would_kill_opens_no_stream(self) -> None:
         self.addCleanup(signal.signal, signal.SIGPIPE, signal.getsignal(signal.SIGPIPE))
@@ -402,7 +444,8 @@ class StreamTest(unittest.TestCase):
 
     def test_without_h2_all_enqueues_are_calls(self) -> None:
         hf = self.client()
-        with mock.patch.dict("sys.modules", {"h2.connection": None}):
+        with mock.patch.dict("sys.modules", {"h2": None}) as modules:
+            modules.pop("holdfast_queue._transport._h2_call", None)
             self.assertTrue(open_stream(hf, "q").is_over)
         self.assertEqual(hf.enqueue("q", 0), 1)
 
@@ -523,7 +566,8 @@ class StreamTest(unittest.TestCase):
 
         def carry_a_job(_timeout: float) -> bool:
             self.assertLess(stream._sequence, 100)
-            stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S)
+            stream.send(messages.EnqueueStreamRequest(), flight := Flight(PATIENCE_S), PATIENCE_S)
+            stream.collect(flight, PATIENCE_S)
             return False
 
         with mock.patch.object(stream._over, "wait", carry_a_job):
@@ -545,6 +589,78 @@ class StreamTest(unittest.TestCase):
         stream = EnqueueStream(endpoint, options)
         wait_until(lambda: stream.is_over)
         self.assertEqual(self.server.tokens, [])
+
+
+class LoopTest(StreamCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.hf = self.streaming_client()
+        self.loop = asyncio.new_event_loop()
+        self.addCleanup(self.loop.close)
+
+    def start(self) -> Any:
+        """Returns the task of an enqueue that has begun. The loop then stands still."""
+        task = self.loop.create_task(AsyncClient(self.hf).enqueue("q", 0))
+        self.loop.stop()
+        self.loop.run_forever()
+        return task
+
+    def finish(self, task: Any) -> Any:
+        return self.loop.run_until_complete(asyncio.wait_for(task, PATIENCE_S))
+
+    def test_a_lone_job_needs_no_thread_on_any_loop(self) -> None:
+        with mock.patch.object(self.hf._producer, "_append", None):
+            self.assertEqual(self.finish(self.start()), 2)
+            self.assertEqual(asyncio.run(AsyncClient(self.hf).enqueue("q", 0)), 2)
+
+    def test_a_later_job_does_not_overtake_it(self) -> None:
+        self.server.on_message = lambda context: {"results": []}
+        task = self.start()
+        self.assertEqual([self.hf.enqueue("q", 1), self.finish(task)], [1, 1])
+        self.assertEqual([call.jobs[0].body for call in self.server.calls], [b"0", b"1"])
+
+    def test_a_flush_does_not_need_the_loop(self) -> None:
+        self.server.on_message = self.hold
+        task = self.start()
+        self.assertFalse(self.hf.flush(0))
+        self.released.set()
+        self.assertTrue(self.hf.flush(PATIENCE_S))
+        self.assertEqual([self.finish(task), self.finish(self.start())], [2, 2])
+        self.assertEqual(self.server.calls, [])
+
+    def test_a_stopped_loop_delays_the_repeat_only_until_the_stream_closes(self) -> None:
+        self.server.on_message = lambda context: {"results": []}
+        task = self.start()
+        self.hf._nodes.current.shortcut.disconnect()
+        wait_until(lambda: self.server.calls)
+        self.assertEqual(self.finish(task), 1)
+        self.assert_repeated()
+
+    def test_a_broken_stream_leads_to_a_call(self) -> None:
+        self.server.on_message = lambda context: context.cancel() or {}
+        self.assertEqual(self.finish(self.start()), 1)
+        self.assert_repeated()
+
+    def test_a_silent_stream_leads_to_a_call(self) -> None:
+        self.server.on_message = self.hold
+        with mock.patch("holdfast_queue._transport._producer._STREAM_PATIENCE_S", 0.01):
+            self.assertEqual(self.finish(self.start()), 1)
+
+    def test_the_job_of_a_cancelled_task_goes_on(self) -> None:
+        self.server.on_message = lambda context: {"results": []}
+        (task := self.start()).cancel()
+        self.assertRaises(asyncio.CancelledError, self.finish, task)
+        wait_until(lambda: self.server.calls)
+        self.assert_repeated()
+
+    def test_a_rejected_job_is_not_repeated(self) -> None:
+        self.server.on_message = lambda context: {"results": [{"error": {"code": 3}}]}
+        self.assertRaises(HoldfastError, self.finish, self.start())
+        self.assertEqual((self.hf.flush(), self.server.calls), (True, []))
+
+    def test_a_thread_reads_for_a_loop_without_readers(self) -> None:
+        with mock.patch.object(self.loop, "add_reader", side_effect=NotImplementedError):
+            self.assertEqual(self.finish(self.start()), 2)
 
 
 if __name__ == "__main__":

@@ -72,6 +72,12 @@ class Pickles(unittest.TestCase):
         code = "import pickle, sys; pickle.load(sys.stdin.buffer)"
         subprocess.run([sys.executable, "-c", code], input=self.files[0].read_bytes(), check=True)
 
+    def test_a_producer_loads_no_layer_that_it_does_not_need(self) -> None:
+        code = "import sys, holdfast_queue as hq; print(*sys.modules, *dir(hq))"
+        names = set(subprocess.check_output([sys.executable, "-c", code], text=True).split())
+        self.assertFalse(names & {"holdfast_queue._worker", "holdfast_queue._testing", "h2"})
+        self.assertLess(set(hq.__all__), names)
+
     def test_stored_classes_keep_their_released_names(self) -> None:
         for old in self.releases:
             renamed = {one for path, one in old["names"].items() if path_of(one) != path}

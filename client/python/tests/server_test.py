@@ -181,13 +181,13 @@ class StreamTest(ServerTest):
         self.assertEqual((self.stream._sequence, self.stream.is_open), (4, True))
 
     def test_a_job_is_added_once_if_its_answer_is_lost(self) -> None:
-        before, read = self.counts().ready, self.stream._next_response
+        before, read = self.counts().ready, self.stream._read
 
-        def lose_answer(deadline: float) -> None:
-            read(deadline)
+        def lose_answer() -> None:
+            wait_until(read)
             raise ConnectionResetError(errno.ECONNRESET, "reset")
 
-        self.stream._next_response = lose_answer
+        self.stream._read = lose_answer
         job_id = self.hf.enqueue(self.queue, "once")
         self.assertEqual((self.hf.get_job(job_id).data, self.counts().ready), ("once", before + 1))
         self.assertTrue(self.stream.is_over)

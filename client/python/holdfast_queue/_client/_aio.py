@@ -1,4 +1,4 @@
-"""AsyncClient: the same client for asyncio. The work is done by the threads of a Client."""
+"""AsyncClient: the same client for asyncio. The threads of a Client do all but lone enqueues."""
 
 from __future__ import annotations
 
@@ -259,8 +259,13 @@ class AsyncClient(AsyncCalls):
         return (await self._result(queue, spec, limit)).id
 
     async def _result(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
+        self.sync._follow_gevent()
+        producer, queue = self.sync._producer, text(queue, "queue")
+        tried = await producer.try_on_loop(queue, spec, limit)
+        if isinstance(tried, EnqueueResult):
+            return tried
         try:
-            future = self.sync._submit(queue, spec, limit, wait=False)
+            future = tried or producer.submit(queue, spec, limit, wait=False)
         except BlockingIOError:  # the buffer is full: a thread waits for room
             future = await asyncio.to_thread(self.sync._submit, queue, spec, limit)
         try:

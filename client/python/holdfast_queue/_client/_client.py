@@ -67,13 +67,14 @@ from .._model._warnings import Warnings
 from .._model._workflow_info import BatchInfo, to_batch_info
 from .._transport import _green
 from .._transport._calls import Calls
-from .._transport._channel import ChannelOptions, only_ca, tls_credentials
+from .._transport._channel import ChannelOptions, pem_of, tls_credentials
 from .._transport._endpoints import is_loopback, parse_endpoints, parse_server_name
 from .._transport._environment import with_environment
 from .._transport._giving_up import MAY_BE_ADDED
 from .._transport._nodes import Node, Nodes
 from .._transport._pending_jobs import PendingJobs
-from .._transport._producer import Producer, Submitted
+from .._transport._producer import Producer
+from .._transport._receipts import Submitted
 from . import _batches, _bulk_tasks, _groups, _history, _jobs, _push, _queues, _schedules
 from ._batch import Batch
 from ._bulk_tasks import TaskOptions
@@ -162,7 +163,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         self._options = ChannelOptions(
             tls=tls_credentials(tls),
             token=token or "",
-            ca=only_ca(tls),
+            ca=pem_of(tls, "ca"),
+            identity=pem_of(tls, "cert", "key"),
             server_name=parse_server_name(_checks.optional_text(server_name, "server_name")),
             headers=self._warnings.headers,
         )
@@ -391,18 +393,10 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             raise
 
     def _results(self, queue: Any, specs: list[Any], limit: float) -> list[EnqueueResult]:
-        futures: list[Submitted] = []
-        unsent: list[HoldfastError] = []
         self._follow_gevent()
-        try:
-            with self._producer.bulk() as bulk:
-                for spec in specs:
-                    name = _checks.text(queue, "queue")
-                    futures.append(self._producer.submit(name, spec, limit, bulk=bulk))
-        except HoldfastError as error:  # The buffer stayed full, or the client was closed.
-            unsent = [error] * (len(specs) - len(futures))
-        results: list[Any] = [future.exception() or future.outcome() for future in futures]
-        results += unsent
+        if not specs:
+            return []
+        results: list[Any] = self._producer.add_many(_checks.text(queue, "queue"), specs, limit)
         for result in results:
             if isinstance(result, BaseException):
                 vars(result)["results"] = results
@@ -431,9 +425,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     def _specs(self, items: Iterable[Any], options: JobOptions, queue: object = None) -> list[Any]:
         return _specs.make_specs(codec_for(queue, self.codec), items, options, trace_attributes())
 
-    def _submit(self, queue: Any, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+    def _submit(self, queue: Any, spec: Any, timeout: float) -> Submitted:
         self._follow_gevent()
-        return self._producer.submit(_checks.text(queue, "queue"), spec, timeout, wait)
+        return self._producer.submit(_checks.text(queue, "queue"), spec, timeout)
 
     def _limit(self, timeout: Duration | None) -> float:
         return self.timeout if timeout is None else seconds(timeout, "timeout")

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import abc
-from contextlib import AbstractContextManager
 from typing import Any, NoReturn, Protocol
 
 from .._model._codecs import Codec
 from .._model._durations import Duration
 from .._model._specs import EnqueueResult
 from .._model._warnings import Warnings
-from .._transport._producer import Bulk, Submitted
+from .._transport._receipts import Outcome, Submitted
 
 
 class Caller(Protocol):
@@ -28,11 +27,13 @@ class Sender(Protocol):
 
     def add(self, queue: str, spec: Any, timeout: float) -> EnqueueResult | Submitted: ...
 
-    def bulk(self) -> AbstractContextManager[Bulk | None]: ...
+    async def try_on_loop(
+        self, queue: str, spec: Any, timeout: float
+    ) -> EnqueueResult | Submitted | None: ...
 
-    def submit(
-        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
-    ) -> Submitted: ...
+    def add_many(self, queue: str, specs: list[Any], timeout: float) -> list[Outcome]: ...
+
+    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted: ...
 
     def flush(self, timeout: float) -> bool: ...
 

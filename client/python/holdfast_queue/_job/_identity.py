@@ -6,7 +6,6 @@ import functools
 import os
 import socket
 import time
-from importlib import metadata
 from typing import Any
 
 from .._model._durations import to_proto
@@ -16,6 +15,8 @@ _STARTED = to_proto(time.time())
 
 @functools.cache
 def _version() -> str:
+    from importlib import metadata  # noqa: PLC0415 (slow, and producers do not need it)
+
     try:
         return "holdfast-python/" + metadata.version("holdfast-queue")
     except metadata.PackageNotFoundError:  # in a frozen program, for example

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import inspect
 import operator
 import reprlib
@@ -91,6 +90,8 @@ def plain_function(value: object, name: str) -> None:
 def known(names: Iterable[str], choices: Collection[str], kind: str) -> None:
     for name in names:
         if name not in choices:
+            import difflib  # noqa: PLC0415 (correct programs start sooner without it)
+
             close = difflib.get_close_matches(name, choices, 1)
             hint = f"did you mean {close[0]!r}?" if close else f"there are {', '.join(choices)}"
             raise TypeError(f"unknown {kind} {name!r}; {hint}")

@@ -51,6 +51,8 @@ def _name(value: object) -> str:
 
 def _plain(value: Any, special: Callable[[Any], Any] | None) -> Any:
     """Returns the value in JSON's own types. special: converts the types that JSON lacks."""
+    if type(value) is int and special is None:
+        return value
     if isinstance(value, str):
         if not value.isascii() and _SURROGATE.search(value):
             raise _Refused(ValueError, f"is a {_name(value)} with a lone surrogate")
@@ -76,7 +78,8 @@ def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
         raise _Refused(TypeError, f"is {lost}")
     parts = {}
     for key, part in value.items() if is_dict else enumerate(value):
-        name = _key(key, special is None) if is_dict else key
+        is_plain = not is_dict or (type(key) is str and key.isascii())
+        name = key if is_plain else _key(key, special is None)
         if name in parts:
             raise _Refused(ValueError, f"has two keys that are both {name!r} in JSON")
         try:

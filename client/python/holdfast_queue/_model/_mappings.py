@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from http.cookies import Morsel
+import sys
 from typing import Any
 
 _GETTERS = ("getlist", "getall", "get_list")
@@ -13,7 +13,7 @@ def lost_contents(mapping: Any) -> str:
     kind = type(mapping)
     if kind is dict:
         return ""
-    if isinstance(mapping, Morsel):
+    if isinstance(mapping, getattr(sys.modules.get("http.cookies"), "Morsel", ())):
         return f"a {kind.__name__} of a SimpleCookie, which would lose its value; pass its `value`"
     getter = next((name for name in _GETTERS if hasattr(kind, name)), None)
     if getter is None:

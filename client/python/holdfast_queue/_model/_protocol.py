@@ -7,6 +7,7 @@ packages protobuf and googleapis-common-protos.
 
 from __future__ import annotations
 
+import functools
 import pkgutil
 from typing import Any
 
@@ -68,6 +69,7 @@ def _load() -> Any:
     return pool
 
 
+@functools.cache
 def _class_of(descriptor: Any) -> Any:
     google: Any = message_factory
     if hasattr(google, "GetMessageClass"):
@@ -100,8 +102,7 @@ class Method:
         self.name: str = descriptor.name
         self.service = service.rpartition(".")[2]
         self.path = f"/holdfast.{service}/{descriptor.name}"
-        self.request = _class_of(descriptor.input_type)
-        self.response = _class_of(descriptor.output_type)
+        self._descriptor = descriptor
         fields = descriptor.input_type.fields_by_name
         self.takes_request_id = "request_id" in fields
         self.takes_slot = "request_id_in_slot" in fields
@@ -113,6 +114,16 @@ class Method:
         self.takes_wait = wait is not None and wait.name == "Duration"
         # Changes of the cluster's members have no request ids: an operator looks before repeating.
         self.repeatable = self.is_read or self.service != "Cluster"
+
+    # The classes of all methods would add a twentieth to a program's start.
+
+    @property
+    def request(self) -> Any:
+        return _class_of(self._descriptor.input_type)
+
+    @property
+    def response(self) -> Any:
+        return _class_of(self._descriptor.output_type)
 
 
 METHODS: dict[str, Method] = {

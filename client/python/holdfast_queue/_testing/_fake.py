@@ -19,11 +19,12 @@ from .._model._codecs import PLAIN_JSON, TypedJson, encode
 from .._model._durations import Duration, seconds, to_proto
 from .._model._errors import HoldfastError, from_status
 from .._model._protocol import messages
+from .._model._released_names import keep_released_name
 from .._model._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
 from .._model._states import state_number
 from .._model._typed import is_record
 from .._model._workflow_info import BatchInfo
-from .._transport._producer import Bulk, Submitted
+from .._transport._receipts import Submitted
 from .._worker._chain import Chain
 from .._worker._completer import after_refusal, complete_request
 from .._worker._policies import Policies
@@ -44,12 +45,14 @@ class _Direct:
     def __init__(self, server: FakeServer) -> None:
         self._server = server
 
-    def bulk(self) -> contextlib.AbstractContextManager[None]:
-        return contextlib.nullcontext()
+    async def try_on_loop(self, queue: str, spec: Any, timeout: float) -> Submitted:
+        return self.submit(queue, spec, timeout)
 
-    def submit(
-        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
-    ) -> Submitted:
+    def add_many(self, queue: str, specs: list[Any], timeout: float) -> list[Any]:
+        futures = [self.submit(queue, spec, timeout) for spec in specs]
+        return [future.exception() or future.outcome() for future in futures]
+
+    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         future = Submitted()
         request = messages.EnqueueRequest(queue=queue, jobs=[spec])
         try:
@@ -272,3 +275,6 @@ class FakeHoldfast(Client, WorkerHost):
             raise ValueError(f"{job!r} is not running in a handler")
         self._in_hand[job.id].cancelled.set()
         return stored
+
+
+keep_released_name(__name__)

@@ -21,6 +21,7 @@ from .._client._client import Client
 from .._model._checks import flag, several, whole, wrong_type
 from .._model._durations import Duration, seconds
 from .._model._job_rules import check_queue
+from .._model._released_names import keep_released_name
 from .._worker._worker import Worker
 from ._test_clock import DrainResult, NodeClock, check_real_time
 
@@ -225,3 +226,6 @@ class TemporaryNode:
                 raise RuntimeError(f"the temporary node did not start; it printed:\n{said}")
             time.sleep(_CHECK_S)
         self.endpoint = found[1]
+
+
+keep_released_name(__name__)

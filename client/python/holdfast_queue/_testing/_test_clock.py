@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import IO
 
 from .._model._durations import describe
+from .._model._released_names import keep_released_name
 from .._worker._worker import Worker
 
 _FAILED_STOP_S = 1.0  # the stop timeout after a failure
@@ -103,3 +104,6 @@ class NodeClock:
         if why:
             raise DrainError(why, result())
         return result()
+
+
+keep_released_name(__name__)

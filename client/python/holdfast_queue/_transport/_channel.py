@@ -54,11 +54,10 @@ def tls_credentials(tls: Any) -> Any:
     return grpc.ssl_channel_credentials(pems.get("ca"), pems.get("key"), pems.get("cert"))
 
 
-def only_ca(tls: Any) -> bytes | None:
-    """The certificates of a `tls` that has nothing else. Requires that tls_credentials takes it."""
-    if not isinstance(tls, Mapping) or set(tls) != {"ca"}:
-        return None
-    return tls["ca"].encode() if isinstance(tls["ca"], str) else bytes(tls["ca"])
+def pem_of(tls: Any, *names: str) -> bytes | None:
+    """Joins these parts of `tls`, if it has them. Requires that tls_credentials takes it."""
+    parts = [tls[name] for name in names if isinstance(tls, Mapping) and name in tls]
+    return b"\n".join(one.encode() if isinstance(one, str) else one for one in parts) or None
 
 
 def bearer(token: str) -> tuple[tuple[str, str], ...]:
@@ -73,7 +72,7 @@ def bearer(token: str) -> tuple[tuple[str, str], ...]:
 class ChannelOptions:
     """tls: True takes the system's certificates. token: sent as `authorization: Bearer`.
 
-    ca: set if `tls` only trusts these certificates, and has none of its own.
+    ca, identity: if `tls` was made from PEM, its roots, and its certificate with the key.
     server_name: the name in the node's certificate; "": the endpoint's host.
     headers: sent with all calls but Work.
     """
@@ -82,6 +81,7 @@ class ChannelOptions:
     token: str | Callable[[], str] = field(default="", repr=False)
     extra: tuple[tuple[str, Any], ...] = ()
     ca: bytes | None = field(default=None, repr=False)
+    identity: bytes | None = field(default=None, repr=False)
     server_name: str = ""
     headers: tuple[tuple[str, str], ...] = ()
 

@@ -33,23 +33,23 @@ class Node:
         self.is_hinted = is_hinted  # Another node has named it as a leader.
         self.level = 0  # A feature level that it is known to have.
         self.shortcut = Shortcut(endpoint, options)
-        self._options = options
+        self.options = options
         self._lock = threading.Lock()
         self._channel: Any = None
         self._calls: dict[str, Any] = {}
         self._failures = 0
         self._foreign_since: float | None = None
         self._streams: dict[object, Any] = {}  # the channel of each open stream, by its owner
-        self._closed = False
+        self.is_closed = False
         self._poll_connections: dict[int, Node] = {}
 
     def poll_connection(self, number: int) -> Node:
         """The same node over another connection, for long polls."""
         with self._lock:
-            if self._closed:
+            if self.is_closed:
                 raise closed()
             if number not in self._poll_connections:
-                self._poll_connections[number] = Node(self.endpoint, self._options)
+                self._poll_connections[number] = Node(self.endpoint, self.options)
             return self._poll_connections[number]
 
     def method(self, method: Method, stream: object = None) -> Any:
@@ -60,10 +60,10 @@ class Node:
         Requires using_grpc() until the call has ended.
         """
         with self._lock:
-            if self._closed:
+            if self.is_closed:
                 raise closed()
             if self._channel is None:
-                self._channel = open_channel(self.endpoint, self._options)
+                self._channel = open_channel(self.endpoint, self.options)
                 note_channel(self)
             if stream:
                 self._streams[stream] = self._channel
@@ -79,11 +79,11 @@ class Node:
 
     @property
     def metadata(self) -> tuple[tuple[str, str], ...]:
-        return self._options.metadata
+        return self.options.metadata
 
     @property
     def authorization(self) -> tuple[tuple[str, str], ...]:
-        return self._options.authorization
+        return self.options.authorization
 
     def end_stream(self, stream: object) -> None:
         with self._lock:
@@ -126,7 +126,7 @@ class Node:
 
     def close(self) -> None:
         with self._lock:
-            self._closed = True
+            self.is_closed = True
         self.disconnect()
         for node in self._poll_connections.values():
             node.close()

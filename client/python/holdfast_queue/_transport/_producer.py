@@ -3,33 +3,34 @@
 So a lone job leaves at once, and a flood travels in messages of up to a thousand jobs. What waits
 is bounded: beyond that, `submit` waits too.
 
-Threads of the producer make the calls. Only a caller that waits for a lone job may try it on a
+Threads of the producer make the calls. A caller that waits for a lone job may try it on a
 stream first. If that brings no result, a thread repeats the job with the same request id.
+
+An event loop may block or stop while its job is on the stream. So a thread takes that job over as
+soon as anything depends on it: a later job, a flush, or the stream's end.
 """
 
 from __future__ import annotations
 
-import contextlib
-import copy
-import math
+import asyncio
+import functools
 import threading
 import time
 from collections import deque
-from collections.abc import Iterator
-from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Callable
 
-from .._model._errors import HoldfastError, Unavailable, closed, from_status
+from .._model._errors import HoldfastError, Unavailable, closed
 from .._model._forks import is_uwsgi_master
 from .._model._limits import ITEMS_MAX
 from .._model._protocol import messages
 from .._model._specs import EnqueueResult
 from .._model._warnings import REJECTED
-from ._calls import Calls, request_id_lifetime
-from ._enqueue_stream import STREAM_BYTES_MAX, StreamBroken
+from ._calls import Calls
+from ._enqueue_stream import STREAM_BYTES_MAX, Flight
 from ._giving_up import Cause, with_wait
-from ._request_slots import RequestSlot
+from ._receipts import Bulk, Outcome, Submitted
+from ._trial import Trial, outcome_of
 
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
@@ -41,43 +42,14 @@ _STREAM_PATIENCE_S = 0.5
 _STREAM_TIMEOUT_MIN_S = 0.5  # With less, a stream would often be given up for one slow sync.
 
 
-class Submitted(Future):  # type: ignore[type-arg]
-    """The future id of a job. duplicate: is set before the id. cause: why it takes so long."""
-
-    duplicate = False
-    cause = Cause()
-
-    def outcome(self, timeout: float | None = None) -> EnqueueResult:
-        if (error := self.exception(timeout)) is None:
-            return EnqueueResult(self.result(), self.duplicate)
-        # The original would keep the caller's frames, in a cycle through this future.
-        raise copy.copy(error) if isinstance(error, HoldfastError) else error from error.__cause__
-
-
-class Bulk:
-    """Shared by the jobs of one call, which a warning rejects together."""
-
-    rejection: HoldfastError | None = None
-
-
-@dataclass
-class _Trial:
-    """The attempt to add a job on a stream."""
-
-    thread: int
-    request: Any = None  # an EnqueueStreamRequest; None: there was no attempt
-    slot: RequestSlot | None = None  # of the request's id
-    maybe_done: bool = True
-
-
-@dataclass
+@dataclass(eq=False, repr=False)
 class _Waiting:
     spec: Any
     size: int
     began: float
     timeout: float
-    id: Submitted
-    trial: _Trial | None = None  # With one, it travels alone: its request id stands for one job.
+    settle: Callable[[Outcome], None]
+    trial: Trial | None = None  # With one, it travels alone: its request id stands for one job.
     bulk: Bulk | None = None  # With one, it travels only with the jobs of its call.
 
     @property
@@ -85,19 +57,36 @@ class _Waiting:
         return self.trial is not None and self.trial.maybe_done
 
 
-def _settle(future: Future[int], job_id: int, error: BaseException | None = None) -> None:
-    try:
-        if error is None:
-            future.set_result(job_id)
-        else:
-            future.set_exception(error)
-    except InvalidStateError:
-        pass  # Its owner has cancelled it.
+@dataclass(eq=False, repr=False)
+class _Lone:
+    """A job that its caller tries on a stream. future: set when a thread has taken it over."""
+
+    queue: str
+    spec: Any
+    began: float
+    timeout: float
+    trial: Trial
+    future: Submitted | None = None
 
 
 def _fail(batch: list[_Waiting], error: BaseException) -> None:
     for job in batch:
-        _settle(job.id, 0, error)
+        job.settle(error)
+
+
+def _patience(spec: Any, timeout: float) -> float:
+    """How long a stream may take for the job. 0: the job needs a call."""
+    suits_stream = spec.ByteSize() <= STREAM_BYTES_MAX and timeout >= _STREAM_TIMEOUT_MIN_S
+    return min(timeout / 10, _STREAM_PATIENCE_S) if suits_stream else 0
+
+
+def _result(outcome: EnqueueResult | HoldfastError | None) -> EnqueueResult | None:
+    if not isinstance(outcome, HoldfastError):
+        return outcome
+    try:
+        raise outcome
+    finally:
+        del outcome  # A cycle through this frame would keep the caller's too.
 
 
 class Producer:
@@ -105,7 +94,8 @@ class Producer:
 
     def __init__(self, calls: Calls) -> None:
         self._calls = calls
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()  # cheaper to enter than its condition
+        self._changed = threading.Condition(self._lock)
         self._queues: dict[str, deque[_Waiting]] = {}  # with jobs that wait
         self._sending: set[str] = set()  # queues with a message on its way
         self._causes: dict[str, Cause] = {}  # for the queues in either
@@ -115,7 +105,12 @@ class Producer:
         self._idle = 0
         self._flushing = 0  # threads that wait in `flush`
         self._closed = False
-        self._trial: _Trial | None = None  # the one in progress
+        self._trial: Trial | None = None  # the one in progress
+        self._on_loop: _Lone | None = None  # its job, while a thread may take it over
+        self._answered: dict[str, int] = {}  # by queue: added, but still counted in _jobs
+        self._is_crowded = False  # The last message had several jobs.
+        # A token function may block, so only our threads call it, and only they use the stream.
+        self._has_token_function = callable(calls.nodes.current.options.token)
 
     def add(self, queue: str, spec: Any, timeout: float) -> EnqueueResult | Submitted:
         """Like submit, for a caller that waits anyway. It may block, and return the result.
@@ -123,66 +118,74 @@ class Producer:
         A job on the stream holds back no other, because a signal's handler may interrupt this
         thread and wait for one.
         """
-        size = spec.ByteSize()
-        suits_stream = size <= STREAM_BYTES_MAX and timeout >= _STREAM_TIMEOUT_MIN_S
-        trial, began = _Trial(threading.get_ident()), time.monotonic()
-        result: EnqueueResult | Submitted | None = None
+        if self._queues or self._has_token_function or not (patience := _patience(spec, timeout)):
+            return self.submit(queue, spec, timeout)
+        trial = Trial(self._calls, Flight(patience))
+        lone, result = _Lone(queue, spec, time.monotonic(), timeout, trial), None
         try:
-            with self._changed:
-                # It must not overtake a job that was submitted before.
-                if self._jobs == 0 and self._trial is None and not self._closed:
-                    self._trial = trial
-            if self._trial is trial and suits_stream:
-                result = self._try_stream(trial, queue, spec, timeout)
+            if self._begin(trial) and trial.send(queue, spec, timeout, wait=patience):
+                result = _result(trial.finish(patience))
         finally:
             # The job is also repeated if an exception such as KeyboardInterrupt ends the wait.
-            with self._changed:
-                if result is None and trial.request is not None:
-                    job = _Waiting(spec, size, began, timeout, Submitted(), trial)
-                    result = self._repeat(queue, job)
-                if self._trial is trial:
-                    self._trial = None
-                    if self._flushing:
-                        self._changed.notify_all()
-        return result or self.submit(queue, spec, timeout)
+            self._end(lone)
+        return result or lone.future or self.submit(queue, spec, timeout)
 
-    @contextlib.contextmanager
-    def bulk(self) -> Iterator[Bulk | None]:
-        """Surrounds the submits of one call. None: the server rejects no warning."""
-        if not self._calls.warnings.headers:
-            yield None
-            return
-        with self._changed:  # Otherwise a sender would take the first job alone.
-            yield Bulk()
+    async def try_on_loop(
+        self, queue: str, spec: Any, timeout: float
+    ) -> EnqueueResult | Submitted | None:
+        """Like add, without blocking. None, before any suspension: submit the job instead."""
+        if self._is_crowded or self._has_token_function:
+            return None
+        if not (patience := _patience(spec, timeout)):
+            return None
+        trial = Trial(self._calls, Flight(patience, self._take_over))
+        lone = _Lone(queue, spec, time.monotonic(), timeout, trial)
+        try:
+            if not (self._begin(trial) and trial.send(queue, spec, timeout, wait=0)):
+                self._end(lone)
+                return None
+            self._on_loop = lone
+            await trial.read_on_loop()
+            with self._lock:
+                if lone.future is not None:
+                    return lone.future
+                self._on_loop = None
+            result = _result(trial.finish(0))
+        # Not for GeneratorExit: the garbage collector may raise it while this thread has the lock.
+        except (Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit):
+            self._end(lone)
+            raise
+        self._end(lone)
+        return result or lone.future
 
-    def submit(
-        self, queue: str, spec: Any, timeout: float, wait: bool = True, bulk: Bulk | None = None
-    ) -> Submitted:
+    def add_many(self, queue: str, specs: list[Any], timeout: float) -> list[Outcome]:
+        """Waits for the outcome of each job. The timeout starts again for each."""
+        bulk, count = Bulk(), 0
+        together = bulk if self._calls.warnings.headers else None
+        unsent: list[Outcome] = []
+        try:
+            with self._lock:  # Otherwise a sender would take the first job alone.
+                for spec in specs:
+                    settle = functools.partial(bulk.settle, count)
+                    job = _Waiting(spec, spec.ByteSize(), time.monotonic(), timeout, settle)
+                    job.bulk = together
+                    self._admit(queue, job, wait=True)
+                    count += 1
+        except HoldfastError as error:  # The buffer stayed full, or the client was closed.
+            unsent = [error] * (len(specs) - count)
+        return bulk.wait(count) + unsent
+
+    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         """Returns the future id of the job. Waits for room, `timeout` seconds at most.
 
         With wait=False, it raises BlockingIOError instead of waiting.
         """
-        size = spec.ByteSize()
-        began = time.monotonic()
-        with self._changed:
-            while not self._closed and self._is_full(size):
-                left = began + timeout - time.monotonic()
-                if not wait:
-                    raise BlockingIOError
-                if left <= 0:
-                    raise Unavailable(
-                        f"{self._jobs} jobs wait to be sent, and there was no room for another",
-                        reason="OVERLOADED",
-                        code="RESOURCE_EXHAUSTED",
-                        retryable=True,
-                        outcome_known=True,
-                    )
-                self._changed.wait(min(left, threading.TIMEOUT_MAX))
-            if self._closed:
-                raise closed()
-            job = _Waiting(spec, size, began, timeout, Submitted(), bulk=bulk)
-            self._append(queue, job)
-        return job.id
+        future = Submitted()
+        job = _Waiting(spec, spec.ByteSize(), time.monotonic(), timeout, future._settle)
+        with self._lock:
+            self._admit(queue, job, wait=wait)
+            future.cause = self._causes[queue]
+        return future
 
     def flush(self, timeout: float) -> bool:
         """Waits until everything is answered. Returns whether that is so."""
@@ -192,7 +195,8 @@ class Producer:
             trial = self._trial
             return self._jobs == 0 and (trial is None or trial.thread == threading.get_ident())
 
-        with self._changed:
+        with self._lock:
+            self._take_over()
             self._flushing += 1
             try:
                 return self._changed.wait_for(is_answered, timeout)
@@ -201,56 +205,74 @@ class Producer:
 
     def close(self) -> None:
         """Refuses new jobs, and those that have not been sent."""
-        with self._changed:
+        with self._lock:
             self._closed = True
             left = [job for jobs in self._queues.values() for job in jobs]
             self._queues.clear()
             self._forget(left)
             self._changed.notify_all()
         for job in left:
-            _settle(job.id, 0, closed(outcome_known=not job.maybe_done))
+            job.settle(closed(outcome_known=not job.maybe_done))
 
-    def _try_stream(
-        self, trial: _Trial, queue: str, spec: Any, timeout: float
-    ) -> EnqueueResult | None:
-        request = messages.EnqueueStreamRequest(queue=queue, jobs=[spec])
-        stream = self._calls.stream_for(request)
-        if stream is None:
-            return None
-        trial.slot = slot = RequestSlot.take()
-        request.request_id, request.request_id_in_slot = slot.next_id(), True
-        request.request_id_lifetime.seconds = math.ceil(request_id_lifetime(timeout))
-        trial.request = request
-        try:
-            answer = stream.exchange(request, min(timeout / 10, _STREAM_PATIENCE_S))
-        except StreamBroken:
-            return None
-        if answer is None:
-            trial.maybe_done = False
-        elif answer.HasField("error"):
-            # The call knows which errors to retry, and where.
-            trial.maybe_done = not from_status(answer.error).outcome_known
-        elif len(answer.results) == 1:
-            trial.request = None
-            slot.free()
-            if answer.warnings:
-                self._calls.warnings.receive(answer.warnings)
-            result = answer.results[0]
-            if result.HasField("error"):
-                raise from_status(result.error)
-            return EnqueueResult(result.job_id, result.deduplicated)
-        return None
+    def _begin(self, trial: Trial, own_jobs: int = 0) -> bool:
+        with self._lock:
+            # It must not overtake a job that was submitted before.
+            is_alone = self._jobs - sum(self._answered.values()) == own_jobs
+            if is_alone and self._trial is None and not self._closed:
+                self._trial = trial
+            return self._trial is trial
 
-    def _repeat(self, queue: str, job: _Waiting) -> Submitted:
+    def _end(self, lone: _Lone) -> None:
+        """Ends the caller's trial. If the job is sent and has no outcome, a thread gets it."""
+        with self._lock:
+            if self._trial is not lone.trial:
+                return
+            self._trial = self._on_loop = None
+            if lone.trial.request is not None:
+                lone.future = future = Submitted()
+                if self._closed:
+                    future._settle(closed(outcome_known=not lone.trial.maybe_done))
+                else:
+                    size, settle = lone.spec.ByteSize(), future._settle
+                    job = _Waiting(lone.spec, size, lone.began, lone.timeout, settle, lone.trial)
+                    self._append(lone.queue, job)
+                    future.cause = self._causes[lone.queue]
+            if self._flushing:
+                self._changed.notify_all()
+
+    def _take_over(self) -> None:
+        with self._lock:
+            if (lone := self._on_loop) is not None:
+                self._end(lone)
+                if lone.future is not None:
+                    trial = lone.trial
+                    lone.future.add_done_callback(lambda _: trial.wake())
+
+    def _admit(self, queue: str, job: _Waiting, *, wait: bool) -> None:
+        if self._on_loop is not None and self._on_loop.queue == queue:
+            self._take_over()
+        while not self._closed and self._is_full(job.size):
+            left = job.began + job.timeout - time.monotonic()
+            if not wait:
+                raise BlockingIOError
+            if left <= 0:
+                raise Unavailable(
+                    f"{self._jobs} jobs wait to be sent, and there was no room for another",
+                    reason="OVERLOADED",
+                    code="RESOURCE_EXHAUSTED",
+                    retryable=True,
+                    outcome_known=True,
+                )
+            self._changed.wait(min(left, threading.TIMEOUT_MAX))
         if self._closed:
-            _settle(job.id, 0, closed(outcome_known=not job.maybe_done))
-        else:
-            self._append(queue, job)
-        return job.id
+            raise closed()
+        self._append(queue, job)
 
     def _append(self, queue: str, job: _Waiting) -> None:
-        self._queues.setdefault(queue, deque()).append(job)
-        job.id.cause = self._causes.setdefault(queue, Cause())
+        if queue not in self._queues:
+            self._queues[queue] = deque()
+            self._causes.setdefault(queue, Cause())
+        self._queues[queue].append(job)
         self._jobs += 1
         self._bytes += job.size
         self._wake_sender(queue)
@@ -286,7 +308,7 @@ class Producer:
     def _send_all(self) -> None:
         idle_s = 0 if is_uwsgi_master() else _IDLE_S
         while True:
-            with self._changed:
+            with self._lock:
                 self._idle += 1
                 self._changed.wait_for(
                     lambda: self._closed or self._next_queue() is not None, idle_s
@@ -298,8 +320,11 @@ class Producer:
                     return
                 batch = self._take(queue)
                 self._sending.add(queue)
-            self._send(queue, batch)
-            with self._changed:
+                self._is_crowded = len(batch) > 1
+            if len(batch) > 1 or not self._ends_on_stream(queue, batch[0]):
+                self._send(queue, batch)
+            with self._lock:
+                self._answered.pop(queue, None)
                 self._sending.discard(queue)
                 if queue not in self._queues:
                     del self._causes[queue]
@@ -311,13 +336,43 @@ class Producer:
         self._jobs -= len(jobs)
         self._bytes -= sum(job.size for job in jobs)
 
+    def _ends_on_stream(self, queue: str, job: _Waiting) -> bool:
+        """Settles the job if a stream brings its outcome."""
+        outcome: Outcome | None = None
+        try:
+            if self._has_token_function and job.bulk is None:
+                job.trial = self._send_with_token(queue, job)
+            if job.trial is not None:
+                outcome = job.trial.finish(job.trial.flight.left)
+        except BaseException as error:  # The caller must not wait forever.
+            outcome = error
+        if outcome is not None:
+            self._deliver(queue, [job], [outcome])
+        return outcome is not None
+
+    def _send_with_token(self, queue: str, job: _Waiting) -> Trial | None:
+        patience = _patience(job.spec, job.began + job.timeout - time.monotonic())
+        trial = Trial(self._calls, Flight(patience))
+        if not patience or not self._begin(trial, own_jobs=1):
+            return None
+        try:
+            return trial if trial.send(queue, job.spec, job.timeout, wait=patience) else None
+        finally:
+            self._trial = None
+
+    def _deliver(self, queue: str, batch: list[_Waiting], outcomes: list[Outcome]) -> None:
+        with self._lock:  # A caller can be back with its next job before these are forgotten.
+            self._answered[queue] = len(batch)
+        for job, outcome in zip(batch, outcomes):
+            job.settle(outcome)
+
     def _send(self, queue: str, batch: list[_Waiting]) -> None:
         if (bulk := batch[0].bulk) is not None and bulk.rejection is not None:
             _fail(batch, bulk.rejection)
             return
         request = messages.EnqueueRequest(queue=queue, jobs=[job.spec for job in batch])
         timeout = max(max(job.began + job.timeout for job in batch) - time.monotonic(), 0.05)
-        trial, maybe_done, cause = batch[0].trial, batch[0].maybe_done, batch[0].id.cause
+        trial, maybe_done, cause = batch[0].trial, batch[0].maybe_done, self._causes[queue]
         if trial is not None:
             request.request_id, request.request_id_in_slot = trial.request.request_id, True
             request.request_id_lifetime.CopyFrom(trial.request.request_id_lifetime)
@@ -334,14 +389,11 @@ class Producer:
                     self._send(queue, [job])
                 return
             for job in batch:
-                _settle(job.id, 0, with_wait(error, "Enqueue", time.monotonic() - job.began))
+                job.settle(with_wait(error, "Enqueue", time.monotonic() - job.began))
         except BaseException as error:  # whoever waits must hear of it
             _fail(batch, error)
         else:
             cause.explanation = ""
-            for job, result in zip(batch, answer.results):
-                refused = from_status(result.error) if result.HasField("error") else None
-                job.id.duplicate = result.deduplicated
-                _settle(job.id, result.job_id, refused)
-        if trial is not None and trial.slot is not None:
+            self._deliver(queue, batch, list(map(outcome_of, answer.results)))
+        if trial is not None:
             trial.slot.free()

@@ -12,7 +12,7 @@ import re
 import threading
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 import grpc
 
@@ -35,8 +35,7 @@ _ASK_S = 5.0
 _SWEEP_S = 1.0
 
 
-@dataclass(frozen=True)
-class Hint:
+class Hint(NamedTuple):
     address: str  # "": stay at the node that gave the hint
     cluster: str
     shards: int
@@ -84,7 +83,7 @@ def key_of(name: str, request: Any, shards: int) -> str:
     return f"#{found.pop()}" if len(found) == 1 else ""
 
 
-@dataclass
+@dataclass(eq=False, repr=False)
 class _Leader:
     node: Node
     keep_until: float

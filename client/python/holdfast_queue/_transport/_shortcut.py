@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import signal
-import socket
 import time
 from dataclasses import dataclass
 
-from .._model._forks import is_uwsgi_master
-from . import _green
 from ._channel import ChannelOptions
 from ._enqueue_stream import EnqueueStream
+from ._sockets import can_use_sockets
 
 # So many enqueues, each within _GAP_S of the last, are worth a connection.
 ENQUEUES_MIN = 10
@@ -22,16 +19,7 @@ _REOPEN_S = 5.0
 _QUEUES_MAX = 1000
 
 
-def _can_use_sockets() -> bool:
-    # A write to a broken connection would kill the process, and `ssl` takes no MSG_NOSIGNAL.
-    if hasattr(signal, "SIGPIPE") and signal.getsignal(signal.SIGPIPE) != signal.SIG_IGN:
-        return False
-    # A socket of gevent or eventlet belongs to one thread, and a plain one stops all greenlets.
-    is_green = _green.uses_gevent() or _green.uses_eventlet()
-    return not is_green and socket.socket.__module__ == "socket"
-
-
-@dataclass
+@dataclass(eq=False, repr=False)
 class _Admission:
     """How long a queue may use the stream."""
 
@@ -45,9 +33,6 @@ class Shortcut:
     def __init__(self, endpoint: str, options: ChannelOptions) -> None:
         self._endpoint = endpoint
         self._options = options
-        # Only gRPC can use its credentials and roots, and `ssl` reads a key only from a file.
-        has_means = not options.tls or options.ca is not None
-        self._is_possible = has_means and not callable(options.token) and not is_uwsgi_master()
         self._admissions: dict[str, _Admission] = {}  # by queue
         self._stream: EnqueueStream | None = None
         self._count = 0
@@ -56,10 +41,9 @@ class Shortcut:
 
     def answered(self, queue: str) -> None:
         """The node has answered an Enqueue call."""
-        if self._is_possible:
-            if len(self._admissions) >= _QUEUES_MAX:
-                self._admissions.clear()
-            self._admissions[queue] = _Admission(time.monotonic() + _RECHECK_S)
+        if len(self._admissions) >= _QUEUES_MAX:
+            self._admissions.clear()
+        self._admissions[queue] = _Admission(time.monotonic() + _RECHECK_S)
 
     def stream_for(self, queue: str) -> EnqueueStream | None:
         """None: make a call. It never waits for a stream to open."""
@@ -73,7 +57,8 @@ class Shortcut:
         stream = self._stream
         if stream is not None and not stream.is_over:
             return stream if stream.is_open else None
-        if self._count >= ENQUEUES_MIN and now >= self._next_open and _can_use_sockets():
+        is_due = self._count >= ENQUEUES_MIN and now >= self._next_open
+        if is_due and can_use_sockets(self._options):
             self._next_open = now + _REOPEN_S
             self._stream = EnqueueStream(self._endpoint, self._options)
         return None

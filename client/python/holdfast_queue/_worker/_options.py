@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from .._job._outcomes import Backoff
 from .._model._errors import HoldfastError
 from .._model._events import Listener
+from .._model._released_names import keep_released_name
 from ._child_limits import ChildLimits
 
 OUTCOMES = ("done", "failed", "returned", "buried", "lost", "suspended")
@@ -54,3 +55,6 @@ class WorkerStatus:
     error: HoldfastError | None = None
     abandoned: int = 0
     blocked: dict[str, str] = field(default_factory=dict)
+
+
+keep_released_name(__name__)

@@ -17,6 +17,7 @@ from .._job._failures import attach_report
 from .._job._job import Job
 from .._model._codecs import Codec
 from .._model._protocol import messages
+from .._model._released_names import keep_released_name
 from .._model._warnings import Warnings
 from .._transport._grpc_use import grpc_stopped, restart_grpc
 from ._child_limits import ChildLimits
@@ -324,3 +325,6 @@ class Processes:
             self._requests.shutdown(socket.SHUT_WR)  # Other forks may have a copy of the socket.
             if wait([self._requests], _EXIT_S):
                 os.waitpid(self._nursery_pid, 0)
+
+
+keep_released_name(__name__)
