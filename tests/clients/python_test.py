@@ -4,7 +4,8 @@
 
 Everything happens in a temporary folder, with a virtual environment of its own. By default it sees
 Debian's grpcio and protobuf. --oldest takes the oldest versions that the package declares from
-PyPI, and --newest the newest. --long runs only the conformance suite, in its long form.
+PyPI, and --newest the newest. --long runs only the conformance suite, in its long form,
+and its failovers again without the package h2.
 """
 
 import argparse
@@ -37,7 +38,7 @@ WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
              "memory", "children", "forks", "replay", "waits", "patterns", "frameworks",
-             "pending", "typed", "web")
+             "pending", "typed", "web", "work_stream")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk", "django", "pydantic",
                  "sentry-sdk", "fastapi", "uvicorn")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
@@ -237,6 +238,10 @@ def main():
         if not options.long:
             check_package(options.holdfast, python, folder)
         library.check(options.holdfast, "python", [python, TESTS / "conformance.py"], options.long)
+        if options.long:
+            fallback = ["env", "WITHOUT_H2=1", python, TESTS / "conformance.py"]
+            library.check(options.holdfast, "python", fallback,
+                          parts=("direct", "outages", "conformance"))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import json
 import logging
+import os
 import sys
 import threading
 import time
@@ -122,6 +123,8 @@ def connect(endpoints: str) -> Client:
 
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
+    if os.environ.get("WITHOUT_H2"):  # Then all streams fall back to gRPC.
+        sys.modules["h2"] = None
     if role != "warn":  # Warnings must be visible with default logging.
         logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
     with connect(endpoints) as client:

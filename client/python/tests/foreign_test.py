@@ -141,7 +141,7 @@ class ForeignTest(NodeTest):
             self.assertEqual(result.result(), 1)
 
     def test_a_replaced_connection_lasts_as_long_as_its_stream(self) -> None:
-        worker = self.work(lambda job: None)
+        worker = self.work(lambda job: None, on_disconnect="release")  # Its stream uses gRPC.
         wait_until(lambda: worker.status().node)
         node = self.hf._nodes.current
         with mock.patch.object(node._channel, "close", wraps=node._channel.close) as close:

@@ -70,6 +70,11 @@ def open_stream(hf, queue):
     return stream
 
 
+def settling_by_calls():
+    """A patch with which no settlement travels on a Work stream."""
+    return mock.patch("holdfast_queue._transport._link.Link.takes_settlements", False)
+
+
 class NodeTest(unittest.TestCase):
     """One node for each class, and a new queue and folder for each test."""
 

@@ -9,7 +9,7 @@ import random
 import time
 from unittest import mock
 
-from node_case import PATIENCE_S, NodeTest, main, wait_until
+from node_case import PATIENCE_S, NodeTest, main, settling_by_calls, wait_until
 from tests.clients.cluster import Cluster
 
 from holdfast_queue import (
@@ -345,7 +345,7 @@ class WorkerTest(NodeTest):
             seen.append((request.request_id, getattr(result, "reason", "")))
             return trouble(result)
 
-        with mock.patch.object(self.hf._calls, "_attempt", watch):
+        with mock.patch.object(self.hf._calls, "_attempt", watch), settling_by_calls():
             yield seen
 
     def test_a_lost_answer_is_asked_for_again(self):

@@ -533,7 +533,7 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         batch=message.batch or None,
         origin=origin_of(message),
         ended_batch=ended_batch_of(message),
-        typed_attributes=typed_attributes_of(message),
+        typed_attributes=typed_attributes_of(message) if message.typed_attributes else None,
         envelope=envelope_of(message),
         priority=message.priority,
         parent_id=message.parent_id or None,

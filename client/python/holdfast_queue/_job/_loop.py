@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import logging
 import threading
 import time
@@ -39,6 +40,8 @@ class Loop:
         self._tell = tell
         self._watches_tasks = watches_tasks
         self._closing = False
+        self._lock = threading.RLock()
+        self._starts: list[tuple[Any, ...]] = []  # a context, and the arguments of _start
         # Only the loop's thread uses these.
         self._tasks: dict[asyncio.Task[Any], int] = {}  # with the ids of their jobs
         self._seen: set[int] = set()  # jobs that ran on the loop since the last beat
@@ -50,11 +53,30 @@ class Loop:
         """Runs `work` with the caller's context variables. on_result is called exactly once."""
         task = Task(self._loop)
         try:
-            self._loop.call_soon_threadsafe(self._start, task, job_id, work, on_result)
+            with self._lock:  # No cancel() may reach the loop before its task's start.
+                self._starts.append((contextvars.copy_context(), task, job_id, work, on_result))
+                # Each wake-up costs a system call and the GIL, so a burst shares one.
+                if len(self._starts) == 1 or self._loop.is_closed():
+                    self._loop.call_soon_threadsafe(self._start_all)
         except RuntimeError as closed:
-            work.close()
-            on_result(None, closed)
+            for *_, unstarted, report in self._take_starts():
+                unstarted.close()
+                report(None, closed)
         return task
+
+    def _take_starts(self) -> list[tuple[Any, ...]]:
+        with self._lock:
+            starts, self._starts = self._starts, []
+        return starts
+
+    def _start_all(self) -> None:
+        starts = iter(self._take_starts())
+        try:
+            for context, *arguments in starts:
+                context.run(self._start, *arguments)
+        finally:  # A task factory's error, or a KeyboardInterrupt, must not drop the others.
+            for context, *arguments in starts:
+                self._loop.call_soon(self._start, *arguments, context=context)
 
     def close(self) -> None:
         """Ends a loop that it has created, once its tasks have ended."""
@@ -83,6 +105,7 @@ class Loop:
         self, handle: Task, job_id: int, work: Coroutine[Any, Any, Any], on_result: OnResult
     ) -> None:
         def ended(task: asyncio.Task[Any]) -> None:
+            work.close()  # if it was cancelled before its first step
             del self._tasks[task]
             handle.has_ended, handle.task = True, None  # The task's traceback leads to the handle.
             if self._closing:
@@ -91,7 +114,7 @@ class Loop:
 
         if self._watches_tasks:  # Each time, because another worker on this loop may have closed.
             watch_tasks(self._loop)
-        handle.task = start_task(work)
+        handle.task = self._loop.create_task(_without_exit(work))
         handle.task.add_done_callback(ended)
         self._tasks[handle.task] = job_id
         self._seen.add(job_id)

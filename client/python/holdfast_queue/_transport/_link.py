@@ -1,11 +1,16 @@
-"""One Work stream: brings jobs from a node, and takes credits. Jobs are settled by other calls."""
+"""One Work stream: brings jobs from a node, and takes credits and settlements.
+
+It runs on a SocketStream if it can, and otherwise on the node's channel, without settlements.
+"""
 
 from __future__ import annotations
 
+import logging
+import select
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import TYPE_CHECKING, Any, Callable
 
 import grpc
 
@@ -15,26 +20,35 @@ from ._grpc_use import using_grpc
 from ._latency import Latency
 from ._nodes import Node
 from ._routes import Hint, read_hint
+from ._sockets import can_use_sockets
 from ._statuses import foreign, from_grpc
+
+if TYPE_CHECKING:
+    from ._socket_stream import SocketStream
+
+log = logging.getLogger("holdfast_queue")
 
 # A node answers a subscription at once; it needs this long only if nobody is there.
 _ANSWER_S = 5.0
+_SETTLEMENTS_MAX = 100  # without a result; also the server's limit for one message
+_PROXY_BYTES = 1 << 20  # Proxies commonly allow this much for a request, and a stream is one.
 
 
 class Link:
     """Thread-safe, but for `read`, which one thread calls. `report` and `skip` need a lock.
 
+    Credits, reports, skips and settlements gather in one message until flush().
     Leases outlive the stream, so a broken connection hands no running job to another worker.
     """
 
     def __init__(self, node: Node, latency: Latency, metadata: tuple[tuple[str, str], ...]) -> None:
         self.node = node
-        self.follows = False  # It stops pushing, in order to move to the leader.
+        self.follows = False  # It stops pushing, in order to move to the leader or to gRPC.
         self._latency = latency
         self._metadata = metadata
         self.credits = 0  # unused ones; its owner keeps count
         self.health = (0, False)  # as last reported; a new stream counts as healthy
-        self.can_skip = False  # until the server says so
+        self.can_skip = self.adds_steps = False  # until the server says so
         self.skipped: list[str] = []  # as last sent
         self.answered = False  # the server has taken the subscription
         self.ended = threading.Event()
@@ -42,67 +56,124 @@ class Link:
         self.asked_at = self.heard_at  # when it last added credits
         self.had_late_call = False  # A call to its node has timed out since the last response.
         self._call: Any = None
+        self._stream: SocketStream | None = None  # the call, if it is one
+        self._sequence = 0
+        self._awaited: dict[int, Callable[[Any], None]] = {}  # by sequence
+        self._overdue: set[int] = set()
         self._cancelled = False
         self._closed = False
         self._request: Any = None  # what to send next
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
 
     @property
     def hint(self) -> Hint | None:
         """As of the subscription. Only for a link that has had a response."""
         return read_hint(self._call.initial_metadata())
 
+    @property
+    def has_socket(self) -> bool:
+        return self._stream is not None
+
+    @property
+    def takes_settlements(self) -> bool:
+        stream = self._stream
+        if stream is None or self._closed or self._overdue or not self.answered:
+            return False
+        return len(self._awaited) < _SETTLEMENTS_MAX and not stream.is_blocked
+
+    @property
+    def may_have_met_size_limit(self) -> bool:
+        stream = self._stream
+        return stream is not None and stream.was_reset and stream.written_bytes >= _PROXY_BYTES
+
     @using_grpc()
-    def read(self, subscribe: dict[str, Any], on_response: Callable[[Any], None]) -> HoldfastError:
+    def read(
+        self, subscribe: dict[str, Any], on_response: Callable[[Any], None], *, tries_socket: bool
+    ) -> HoldfastError:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
-        first = messages.Subscribe(**{"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
-        limit, has_headers = self._latency.limit(_ANSWER_S), False
-        impatience = threading.Timer(limit, self.cancel)
-        impatience.daemon = True
+        first = messages.WorkRequest(subscribe={"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
         try:
-            with self._changed:
-                if self._cancelled:
-                    return HoldfastError("cancelled", code="CANCELLED", retryable=True)
-                self._call = self.node.method(METHODS["Work"], stream=self)(
-                    self._requests_to_send(messages.WorkRequest(subscribe=first)),
-                    metadata=self.node.authorization + self._metadata,
-                )
-            impatience.start()
-            self._call.initial_metadata()  # It waits for the headers, or for the end.
-            has_headers = not self._cancelled
-            for response in self._call:
-                if not self.answered and not response.ByteSize():
-                    self.cancel()  # gRPC turns a web page into an empty message, and then hangs.
-                    break
-                impatience.cancel()
-                self._note_response()
-                on_response(response)
-                del response  # Its jobs must not stay in memory until the next one.
-            if self.answered:
-                return HoldfastError("the server ended the stream", code="OK", retryable=True)
-            failure = foreign(self.node.endpoint, "no message")
-        except grpc.RpcError as error:
-            failure = from_grpc(error, self.node.endpoint)
-            if self._cancelled and not self.answered:
-                failure = self._unanswered(has_headers)
+            metadata = self.node.authorization + self._metadata
+            stream = self._new_stream(first, metadata) if tries_socket else None
+            failure = self._read(stream, first, metadata, on_response)
+            is_clear = self.answered or self._closed or self._cancelled or failure._is_from_node
+            if stream is not None and not (is_clear or stream.is_unreachable):
+                log.debug("the stream to %s falls back to gRPC: %s", self.node.endpoint, failure)
+                failure = self._read(None, first, metadata, on_response)
         except HoldfastError as error:
             return error
         except ValueError:  # gRPC's way to say that the channel is closed
             return HoldfastError("the channel was closed", code="CANCELLED", retryable=True)
         finally:
             self.ended.set()
-            impatience.cancel()
             self.close()
             self.node.end_stream(self)
-        self.node.failed(failure)
+            for sequence in list(self._awaited):
+                self._deliver(sequence, None)
+        if failure.code != "OK":
+            self.node.failed(failure)
         return failure
 
-    def _note_response(self) -> None:
+    def _new_stream(self, first: Any, metadata: Any) -> SocketStream | None:
+        if not hasattr(select, "poll") or not can_use_sockets(self.node.options):
+            return None
+        try:
+            from ._socket_stream import SocketStream  # noqa: PLC0415
+        except ImportError:  # The library works without `h2`.
+            return None
+        return SocketStream(self.node, metadata, first)
+
+    def _read(
+        self,
+        stream: SocketStream | None,
+        first: Any,
+        metadata: Any,
+        on_response: Callable[[Any], None],
+    ) -> HoldfastError:
+        """stream: None for the channel."""
+        limit, has_headers = self._latency.limit(_ANSWER_S), False
+        impatience = threading.Timer(limit, self.cancel)
+        impatience.daemon = True
+        try:
+            with self._lock:
+                if self._cancelled or self._closed:
+                    raise HoldfastError("cancelled", code="CANCELLED", retryable=True)
+                self._stream, self.heard_at = stream, time.monotonic()
+                self._call = stream or self.node.method(METHODS["Work"], stream=self)(
+                    self._requests_to_send(first), metadata=metadata
+                )
+            impatience.start()
+            if stream is None:
+                self._call.initial_metadata()  # It waits for the headers, or for the end.
+                has_headers = not self._cancelled
+            for response in self._call:
+                if not self.answered:
+                    if not response.ByteSize():
+                        self.cancel()  # gRPC turns a web page into an empty message, and hangs.
+                        break
+                    impatience.cancel()
+                self._note_response(response)
+                on_response(response)
+                del response  # Its jobs must not stay in memory until the next one.
+        except grpc.RpcError as error:
+            if self._cancelled and not self.answered:
+                return self._unanswered(has_headers or bool(stream and stream.initial_metadata()))
+            return from_grpc(error, self.node.endpoint)
+        finally:
+            impatience.cancel()
+        if self.answered:
+            return HoldfastError("the server ended the stream", code="OK", retryable=True)
+        return foreign(self.node.endpoint, "no message")
+
+    def _note_response(self, response: Any) -> None:
         now = time.monotonic()
         if not self.answered:
             self._latency.responded(now - self.heard_at)
         self.node.answered()
         self.heard_at, self.had_late_call = now, False
+        for result in response.results:
+            self._deliver(result.sequence, result)
 
     def _unanswered(self, has_headers: bool) -> HoldfastError:
         # A node sends its headers with a message. gRPC may take text for the start of one.
@@ -115,7 +186,7 @@ class Link:
         """gRPC takes the next one when the last has been sent; what gathers meanwhile is one."""
         yield first
         while True:
-            with self._changed:
+            with self._lock:
                 self._changed.wait_for(lambda: self._request is not None or self._closed)
                 request, self._request = self._request, None
             if request is None:
@@ -123,7 +194,7 @@ class Link:
             yield request
 
     def _add(self, **fields: Any) -> None:
-        with self._changed:
+        with self._lock:
             if self._request is None:
                 self._request = messages.WorkRequest()
             self._request.add_credits += fields.get("credits", 0)
@@ -134,7 +205,49 @@ class Link:
             if "skip" in fields:
                 self._request.skip.SetInParent()  # An empty list takes all queues back.
                 self._request.skip.queues[:] = fields["skip"]
-            self._changed.notify_all()
+            if "settlement" in fields:
+                self._request.settlements.add(**fields["settlement"])
+
+    def flush(self) -> None:
+        """Sends what has gathered. It does not wait for the network."""
+        if self._request is None:
+            return
+        with self._lock:
+            if (stream := self._stream) is None:
+                self._changed.notify_all()
+                return
+            # Until the node responds, the channel may yet have to take over.
+            if self._request is None or self._closed or not self.answered:
+                return
+            request, self._request = self._request, None
+            stream.outbox.append(request)
+        stream.write()
+
+    def settle(self, action: str, request: Any, on_result: Callable[[Any], None]) -> int:
+        """Returns its sequence. on_result gets the SettlementResult or None. It must not block."""
+        with self._lock:
+            sequence = self._sequence = self._sequence + 1
+            if self.takes_settlements:
+                self._awaited[sequence] = on_result
+                self._add(settlement={"sequence": sequence, action: request})
+                return sequence
+        on_result(None)
+        return sequence
+
+    def give_up(self, sequence: int) -> bool:
+        """Drops the settlement's on_result. Returns False if it is too late for that."""
+        with self._lock:
+            if self._awaited.pop(sequence, None) is None:
+                return False
+            self._overdue.add(sequence)
+            return True
+
+    def _deliver(self, sequence: int, result: Any) -> None:
+        with self._lock:
+            self._overdue.discard(sequence)
+            on_result = self._awaited.pop(sequence, None)
+        if on_result is not None:
+            on_result(result)
 
     def add_credits(self, credits: int) -> None:
         self.asked_at = time.monotonic()
@@ -155,15 +268,20 @@ class Link:
     def stop_pushing(self) -> None:
         """The server confirms it with pushing_stopped: no more jobs follow."""
         self._add(stop_pushing=True)
+        self.flush()
 
     def close(self) -> None:
         """Wants no more jobs: the server ends the stream."""
-        with self._changed:
-            self._closed = True
+        self.flush()
+        with self._lock:
+            stream, self._closed = None if self._closed else self._stream, True
             self._changed.notify_all()
+        if stream is not None:
+            stream.outbox.append(None)
+            stream.write()
 
     def cancel(self) -> None:
-        with self._changed:
+        with self._lock:
             self._cancelled = True
             call = self._call
         if call is not None:

@@ -30,6 +30,10 @@ class Blocked:
         self._quiet_until: dict[str, float] = {}
         self._warned: set[str] = set()
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._jobs
+
     def has(self, job: Job) -> bool:
         with self._lock:
             return job in self._jobs.get(job.queue, ())

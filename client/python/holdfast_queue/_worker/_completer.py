@@ -5,7 +5,7 @@
                └───┤
                    └ refused: the job fails
 
-These are calls of their own, so a refusal cannot affect the Work stream or another job.
+Each job has its own request, so a rejection cannot affect another job.
 """
 
 from __future__ import annotations

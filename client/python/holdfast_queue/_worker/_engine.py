@@ -105,13 +105,15 @@ class Engine:
         self._report_progress = client._report_progress
         self._handlers = handlers
         self._options = options
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._waiting: deque[Job] = deque()
         self._runs = Runs(client._calls, self._changed, self._waiting.extend, self._start_waiting)
         self._running: dict[tuple[int, int], Run] = {}
         self._abandoned: dict[tuple[int, int], Run] = {}  # their jobs are no longer ours
         self._closed: threading.Event | None = None  # set when close() has returned
         self._finished = False
+        self._freed = 0  # slots, since the last _top_up
         self._counts: Counter[str] = Counter()
         self._leases = Leases(client._calls, self._on_lost, self._on_cancel)
         self._blocked = Blocked(self.tell)
@@ -147,8 +149,20 @@ class Engine:
         return settler
 
     def _open_feed(self, client: Client) -> Feed | Feeds:
-        subscribe = self._subscription(self._handlers.queues)
-        return Feed(client._calls, self, subscribe, not self._options.release_on_disconnect)
+        return self._own_feed(client, self._handlers.queues, threading.RLock())
+
+    def _own_feed(self, client: Client, queues: list[str], lock: threading.RLock) -> Feed:
+        """The feed that calls take(), and whose stream carries the settlements of those jobs."""
+        feed = Feed(
+            client._calls,
+            self,
+            self._subscription(queues),
+            not self._options.release_on_disconnect,
+            lock,
+            add_settlements=self._settler.send_deletes,
+        )
+        self._settler.link_calls = feed.link_calls
+        return feed
 
     def hurry(self) -> None:
         """From now on, no job waits long for others to join its call."""
@@ -160,7 +174,7 @@ class Engine:
     def status(self) -> WorkerStatus:
         """Only `counts`, `abandoned` and `blocked`. The owner knows the rest."""
         blocked = self._blocked.limits()
-        with self._changed:
+        with self._lock:
             return WorkerStatus(
                 counts={name: self._counts[name] for name in OUTCOMES},
                 abandoned=len(self._abandoned),
@@ -170,16 +184,16 @@ class Engine:
     @property
     def running(self) -> int:
         """How many handlers run, abandoned ones included."""
-        with self._changed:
+        with self._lock:
             return len(self._running) + len(self._abandoned)
 
     @property
     def slots(self) -> int:
         """How many handlers may run beside the abandoned ones."""
-        with self._changed:
-            concurrency = self._options.concurrency
-            if not self._abandoned:
-                return concurrency
+        concurrency = self._options.concurrency
+        if not self._abandoned:
+            return concurrency
+        with self._lock:
             if any(run.keeps_slot for run in self._abandoned.values()):
                 return 0
             beyond = len(self._abandoned) - max(concurrency, _ABANDONED_MIN)
@@ -188,14 +202,15 @@ class Engine:
     # --- What the feed brings: see Receiver.
 
     def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
-        with self._changed:
+        with self._lock:
             slots = self.slots
             if self._closed is not None or slots == 0:
                 return 0, []
             room = slots + self._options.prefetch
             held = len(self._running) + len(self._waiting) + self._runs.waiting
             aside, skipped = 0, []
-            if can_skip and (blocked := self._blocked.counts()):
+            if can_skip and not self._blocked.is_empty:
+                blocked = self._blocked.counts()
                 # These jobs count against their own queue, and take no room from the others.
                 behind = self._runs.behind(self._blocked.has)
                 aside = min(sum(blocked.values()), _BLOCKED_MAX)
@@ -208,7 +223,7 @@ class Engine:
     def health(self) -> tuple[int, bool]:
         if not self._abandoned:
             return 0, False
-        with self._changed:
+        with self._lock:
             count = len(self._abandoned)
             return count, count >= self._options.concurrency or self.slots == 0
 
@@ -216,7 +231,7 @@ class Engine:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
             job._store = self._steps
-            with self._changed:
+            with self._lock:
                 self._leases.add(job, message)
                 late = self._closed is not None or self.slots == 0
                 step = "return" if late else self._runs.add(job, message)
@@ -248,7 +263,7 @@ class Engine:
 
     def _start_waiting(self) -> None:
         while True:
-            with self._changed:
+            with self._lock:
                 if (job := self._next()) is None:
                     return
                 run = Run(job)
@@ -300,18 +315,20 @@ class Engine:
 
     def _on_signal(self, run: Run) -> None:
         """The worker has the signal too. Until it closes, it would take the job straight back."""
-        with self._changed:
+        with self._lock:
             self._changed.wait_for(lambda: self._closed is not None, _CLOSING_S)
         self._interrupt(run, "stop")
 
     def _start_clock(self, run: Run) -> None:
         limit = self._handlers.of(run.job).timeout
-        with self._changed:
-            if limit and not run.why:
+        if not limit:
+            return
+        with self._lock:
+            if not run.why:
                 run.timer = self._leases.call_later(limit, lambda: self._interrupt(run, "timeout"))
 
     def _interrupt(self, run: Run, why: str) -> None:
-        with self._changed:
+        with self._lock:
             if run.job.key not in self._running or (run.why and why != "lost"):
                 return
             if why != "stop" and run.why != "timeout":
@@ -324,7 +341,7 @@ class Engine:
         """Nothing can end a thread, so the worker goes on without it."""
         job = run.job
         run.keeps_slot = not self._runner.abandon(job)
-        with self._changed:
+        with self._lock:
             if self._running.pop(job.key, None) is None:
                 return
             self._abandoned[job.key] = run
@@ -344,14 +361,14 @@ class Engine:
         self._go_on()
 
     def _give_back_waiting(self) -> None:
-        with self._changed:
+        with self._lock:
             unstarted = [*self._waiting, *self._runs.clear()]
             self._waiting.clear()
         for job in unstarted:
             self._settle(job, Verdict("returned", 0.0))
 
     def _on_lost(self, job: Job) -> None:
-        with self._changed:
+        with self._lock:
             run = self._running.get(job.key)
             if run is None and job in self._waiting:
                 self._waiting.remove(job)
@@ -364,7 +381,7 @@ class Engine:
 
     def _on_cancel(self, job: Job) -> None:
         """The server keeps the job's place in its group and its batch until the job is settled."""
-        with self._changed:
+        with self._lock:
             known, job._cancel_requested = job._cancel_requested, True
             if known or job._ended:
                 return
@@ -404,25 +421,41 @@ class Engine:
         run = self._running.get(job.key) if isinstance(error, Return) else None
         if run is not None and run.why == "timeout":
             self._warnings.warn("snooze_after_timeout", job.queue)
-        with self._changed:
+        with self._lock:
             run = self._running.pop(job.key, None)
             self._abandoned.pop(job.key, None)
             if run is not None:
                 run.drop_timer()
                 if run.why != "lost":  # under the lock, so that close() waits for the outcome
                     self._settle(job, self._verdict(run, error))
-            self._changed.notify_all()
+            if not self._running:
+                self._changed.notify_all()
         self._go_on()
 
     def _go_on(self) -> None:
         """A slot may be free."""
         self._start_waiting()
-        self.feed.top_up()
-        with self._changed:
-            last = self._closed is not None and self._closed.is_set() and not self._running
+        self._top_up_soon()
+        if self._closed is None:
+            return
+        with self._lock:
+            last = self._closed.is_set() and not self._running
         if last:
             deadline = time.monotonic() + SETTLE_S
             threading.Thread(target=self.finish_if_idle, args=(deadline,), daemon=True).start()
+
+    def _top_up_soon(self) -> None:
+        """Short jobs share a message. The server refills half of the slots while the rest run."""
+        self._freed += 1  # A lost update only changes the size of a message.
+        is_due = 2 * self._freed >= self._options.concurrency + self._options.prefetch
+        if is_due or self._closed is not None or isinstance(self._runner, Processes):
+            self._top_up()
+        else:
+            self._runner.after_burst(self._top_up)
+
+    def _top_up(self) -> None:
+        self._freed = 0
+        self.feed.top_up()
 
     def _verdict(self, run: Run, error: BaseException | None) -> Verdict:
         job = run.job
@@ -465,7 +498,7 @@ class Engine:
     def _continue_run(self, job: Job, deleted: bool) -> None:
         if job.group is None:
             return
-        with self._changed:
+        with self._lock:
             following, rest = self._runs.end(job, deleted)
             if following is not None:
                 self._waiting.appendleft(following)
@@ -477,7 +510,7 @@ class Engine:
         self.feed.top_up()
 
     def _count(self, kind: str, job: Job, error: BaseException | None) -> None:
-        with self._changed:
+        with self._lock:
             self._counts["lost" if kind in ("lease_lost", "cancelled") else kind] += 1
         listener, level = self._options.on_event, logging.DEBUG
         if kind in ("lease_lost", "buried"):
@@ -494,15 +527,16 @@ class Engine:
 
     def begin_to_close(self, closed: threading.Event, deadline: float) -> None:
         """Starts no more jobs. closed: the owner sets it when its close() returns."""
-        with self._changed:
+        with self._lock:
             self._closed = closed
             self._changed.notify_all()
         self._give_back_waiting()
+        self._top_up()  # The caller may block the loop on which one is due.
         for settler in self._settlers:
             settler.completer.give_up_at = deadline
 
     def wait_for_handlers(self, deadline: float) -> bool:
-        with self._changed:
+        with self._lock:
             timeout = max(deadline - time.monotonic(), 0)
             return self._changed.wait_for(lambda: not self._running, timeout)
 
@@ -516,7 +550,7 @@ class Engine:
 
     def finish_if_idle(self, deadline: float) -> int:
         """Returns how many handlers still run. The last one calls it again, perhaps much later."""
-        with self._changed:
+        with self._lock:
             if self._running or self._finished:
                 return len(self._running)
             self._finished = True

@@ -15,7 +15,7 @@ import logging
 import threading
 import time
 from collections.abc import Sequence
-from typing import Any, Protocol
+from typing import Any, Callable, Protocol
 
 from .._model._errors import LASTING_CODES, HoldfastError
 from .._model._events import Event
@@ -23,6 +23,7 @@ from .._model._forks import jitter
 from .._model._warnings import REJECTED
 from .._transport._calls import Calls
 from .._transport._link import Link
+from .._transport._link_calls import LinkCalls
 from .._transport._link_watch import LinkWatch
 from .._transport._routes import Routes, ask, asking_for_hint
 
@@ -35,6 +36,7 @@ _STOP_S = 2.0  # for the server to confirm that no more jobs follow
 _CLOSE_S = 0.5
 _FOLLOW_S = 0.25
 _ASK_LEADER_S = 1.0  # at most so often, and only while jobs come
+_LARGE_BODY_BYTES = 256 << 10
 
 
 class Receiver(Protocol):
@@ -66,8 +68,13 @@ class Feed:
         subscribe: dict[str, Any],
         close_on_drain: bool,
         lock: threading.RLock | None = None,
+        *,
+        add_settlements: Callable[[], None] = lambda: None,
     ) -> None:
-        """lock: for feeds that share one."""
+        """lock: for feeds that share one. add_settlements: called before credits are sent."""
+        self._add_settlements = add_settlements
+        # If a stream's end releases jobs, it needs gRPC, which responds to pings without the GIL.
+        self._tries_socket = close_on_drain
         self._nodes = nodes = calls.nodes
         self._warnings = calls.warnings
         self._headers = calls.warnings.headers  # until the first subscription has succeeded
@@ -87,6 +94,7 @@ class Feed:
         moves = close_on_drain and len(subscribe["queues"]) == 1
         self._routes = nodes.routes if moves else None
         self._queue: str = subscribe["queues"][0] if moves else ""
+        self.link_calls = LinkCalls(nodes, lambda: self._link, follows_leader=moves)
         self._watch = LinkWatch(
             nodes, lambda: self._link, self._leave_silent, keeps_leases=close_on_drain
         )
@@ -106,19 +114,22 @@ class Feed:
         threading.Thread(target=self._run, name="holdfast-work", daemon=True).start()
 
     def top_up(self) -> None:
-        """Asks for more jobs if more fit by now, and reports a change of the worker's health."""
+        """Sends the settlements that wait, credits for the jobs that fit, and a new health."""
         with self._lock:
-            if self._link is None:
+            self._add_settlements()
+            if (link := self._link) is None:
                 return
-            self._link.report(self._receiver.health())
-            if self._stopping.is_set():
-                return
-            wanted, skipped = self._receiver.wanted(self._link.can_skip)
-            self._link.skip(skipped)
-            more = wanted - self._link.credits
-            if more > 0:
-                self._link.credits += more
-                self._link.add_credits(more)
+            link.report(self._receiver.health())
+            if not self._stopping.is_set():
+                self._add_credits(link)
+        link.flush()
+
+    def _add_credits(self, link: Link) -> None:
+        wanted, skipped = self._receiver.wanted(link.can_skip)
+        link.skip(skipped)
+        if (more := wanted - link.credits) > 0:
+            link.credits += more
+            link.add_credits(more)
 
     def stop(self, timeout: float = _STOP_S) -> None:
         """Wants no more jobs. Returns when none can follow, or after the timeout."""
@@ -169,7 +180,9 @@ class Feed:
             error = link.read(
                 {**self._subscribe, "credits": link.credits},
                 functools.partial(self._on_response, link),
+                tries_socket=self._tries_socket,
             )
+            self._tries_socket &= not link.may_have_met_size_limit
             with self._lock:
                 self._links.discard(link)
                 if self._link is not link:
@@ -212,6 +225,7 @@ class Feed:
             self._warnings.receive(response.warnings)
         if response.HasField("window"):
             self._headers = ()
+            link.adds_steps = response.window.adds_steps
             link.answered, link.can_skip = True, response.window.skips_queues
             message = f"{link.node.endpoint} sends jobs"
             self._receiver.tell(Event("connected", message, node=link.node.endpoint))
@@ -222,6 +236,10 @@ class Feed:
                 self._taken += 1
                 link.credits -= len(response.jobs)
                 self._receiver.take(list(response.jobs))
+        if link.has_socket and response.jobs and len(response.jobs[0].body) >= _LARGE_BODY_BYTES:
+            self._leave_socket(link)
+        if response.results:
+            self.top_up()
         for cancelled in response.cancelled:
             key = (cancelled.lease.job_id, cancelled.lease.token)
             self._receiver.cancel(key, cancelled.lease_continues)
@@ -234,6 +252,13 @@ class Feed:
             self._receiver.tell(Event("drain", message, node=link.node.endpoint))
             if self._replace(link) and self._close_on_drain:
                 link.close()
+
+    def _leave_socket(self, link: Link) -> None:
+        """gRPC reads large jobs faster, because it does not wait for the GIL at each frame."""
+        self._tries_socket = False
+        if not link.follows:
+            link.follows = True
+            link.stop_pushing()
 
     def _replace(self, link: Link) -> bool:
         """Connects to another node, if there is one, while `link` goes on to its end."""

@@ -9,10 +9,8 @@ Task.cancel. A timer or a callback keeps the context variables of the step that 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import contextvars
 import math
-from collections.abc import Callable, Iterator
 from typing import Any
 
 # The running step: the Interruptions of its chain, and its index.
@@ -36,54 +34,56 @@ class Interruptions:
         if self._outermost >= index:
             self._outermost = math.inf
 
-    @contextlib.contextmanager
-    def watch(self, index: int) -> Iterator[None]:
+    def watch(self, index: int) -> _Watch:
         """Adds the step if its task is cancelled from outside the step during the block.
 
         A cancellation by the step's middleware always counts. One from elsewhere counts unless it
         is withdrawn, because another task may have ended one of the step's own scopes.
         """
+        return _Watch(self, index)
+
+
+class _Watch:
+    """Stands in for the running task's cancel(), and from Python 3.11 on for its uncancel()."""
+
+    def __init__(self, owner: Interruptions, index: int) -> None:
+        self._owner = owner
+        self._index = index
+        self._is_own: list[bool] = []  # for each request that has not been withdrawn
+
+    def __enter__(self) -> None:
         task: Any = asyncio.current_task()
-        requests = getattr(task, "cancelling", lambda: 0)
-        before = requests()
-        is_own: list[bool] = []  # for each request that has not been withdrawn
+        self._task = task
+        self._token = _step.set((self._owner, self._index))
+        self._methods = {"cancel": task.cancel}
+        task.cancel = self._cancel
+        if hasattr(task, "uncancel"):
+            self._methods["uncancel"], task.uncancel = task.uncancel, self._uncancel
+        self._before = self._requests()
 
-        def on_cancel() -> None:
-            chain, origin = _step.get()
-            if chain is self and origin < index:
-                self.add(index)
-            is_own.append(chain is self)
-
-        def on_uncancel() -> None:
-            del is_own[-1:]
-
-        token = _step.set((self, index))
+    def __exit__(self, *_: object) -> None:
+        task = self._task
+        for name, method in self._methods.items():
+            delattr(task, name)  # Assigning the task's own method would leave a reference cycle.
+            if getattr(task, name) != method:
+                setattr(task, name, method)  # the watch of an outer step
+        if self._requests() > self._before + sum(self._is_own):
+            self._owner.add(self._index)
         try:
-            with _spy(task, "cancel", on_cancel), _spy(task, "uncancel", on_uncancel):
-                yield
-        finally:
-            if requests() > before + sum(is_own):
-                self.add(index)
-            with contextlib.suppress(ValueError):  # The garbage collector has another context.
-                _step.reset(token)
+            _step.reset(self._token)
+        except ValueError:
+            pass  # The garbage collector has another context.
 
+    def _requests(self) -> int:
+        return self._task.cancelling() if hasattr(self._task, "cancelling") else 0
 
-@contextlib.contextmanager
-def _spy(task: object, name: str, on_call: Callable[[], None]) -> Iterator[None]:
-    """Reports the calls of one task's method, if this version of Python has the method."""
-    method = getattr(task, name, None)
-    if method is None:
-        yield
-        return
+    def _cancel(self, *arguments: Any, **options: Any) -> Any:
+        chain, origin = _step.get()
+        if chain is self._owner and origin < self._index:
+            self._owner.add(self._index)
+        self._is_own.append(chain is self._owner)
+        return self._methods["cancel"](*arguments, **options)
 
-    def spy(*arguments: Any, **options: Any) -> Any:
-        on_call()
-        return method(*arguments, **options)
-
-    setattr(task, name, spy)
-    try:
-        yield
-    finally:
-        delattr(task, name)  # Assigning the task's own method would leave a reference cycle.
-        if getattr(task, name) != method:
-            setattr(task, name, method)  # the spy of an outer step
+    def _uncancel(self) -> Any:
+        del self._is_own[-1:]
+        return self._methods["uncancel"]()

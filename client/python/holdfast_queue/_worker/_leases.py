@@ -44,9 +44,10 @@ class Leases:
         self._calls = calls
         self._on_lost = on_lost
         self._on_cancel = on_cancel
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._held: dict[tuple[int, int], _Held] = {}
-        self._timers: list[tuple[float, Callable[[], None]]] = []
+        self._timers: dict[object, tuple[float, Callable[[], None]]] = {}
         self._thread: threading.Thread | None = None
         self._awake_at = 0.0  # until when the thread sleeps
         self._closed = False
@@ -57,40 +58,40 @@ class Leases:
         left = from_proto(message.lease_remaining) or from_proto(message.lease_duration)
         lease = from_proto(message.lease_duration) or left
         renew_at = now + self._renewal_delay(left)
-        with self._changed:
+        with self._lock:
             self._held[job.key] = _Held(job, lease, renew_at, now + left)
             self._wake(renew_at)
 
     def settling(self, job: Job) -> None:
         """The handler has returned. The lease is kept until the server knows the outcome."""
-        with self._changed:
+        with self._lock:
             if job.key in self._held:
                 self._held[job.key].settling = True
 
     def remove(self, job: Job) -> None:
-        with self._changed:
+        with self._lock:
             self._held.pop(job.key, None)
 
     def replace(self, job: Job) -> bool:
         """Hands a lease to a new Job with the same key. False: the lease has ended."""
-        with self._changed:
+        with self._lock:
             held = self._held.get(job.key)
             if held is not None:
                 held.job = job
             return held is not None
 
     def holds(self, job: Job) -> bool:
-        with self._changed:
+        with self._lock:
             return job.key in self._held
 
     def was_overdue(self, job: Job) -> bool:
         """Whether the job was cancelled because no node renewed its lease in time."""
-        with self._changed:
+        with self._lock:
             return job.key in self._held and self._held[job.key].was_overdue
 
     def lost(self, key: tuple[int, int]) -> None:
         """The server says that a lease has ended."""
-        with self._changed:
+        with self._lock:
             held = self._held.get(key)
             if held is None or held.settling:
                 return
@@ -99,33 +100,32 @@ class Leases:
 
     def cancel(self, key: tuple[int, int]) -> None:
         """The job is cancelled, but its lease continues until the job is settled. May repeat."""
-        with self._changed:
+        with self._lock:
             held = self._held.get(key)
         if held is not None:
             self._on_cancel(held.job)
 
     def attempt_timeout(self) -> float:
         """How long a node may take to answer, so that others can be asked before a lease ends."""
-        with self._changed:
+        with self._lock:
             shortest = min((held.lease for held in self._held.values()), default=_IDLE_S)
         return min(max(shortest / 6, _ATTEMPT_MIN_S), _ATTEMPT_MAX_S)
 
     def call_later(self, delay: float, function: Callable[[], None]) -> Callable[[], None]:
         """Calls a short function on the thread of this. Returns what cancels that."""
-        timer = (time.monotonic() + delay, function)
-        with self._changed:
-            self._timers.append(timer)
-            self._wake(timer[0])
+        key, due = object(), time.monotonic() + delay
+        with self._lock:
+            self._timers[key] = due, function
+            self._wake(due)
 
         def cancel() -> None:
-            with self._changed:
-                if timer in self._timers:
-                    self._timers.remove(timer)
+            with self._lock:
+                self._timers.pop(key, None)
 
         return cancel
 
     def close(self) -> None:
-        with self._changed:
+        with self._lock:
             self._closed = True
             self._changed.notify_all()
 
@@ -139,6 +139,7 @@ class Leases:
             self._thread = threading.Thread(target=self._run, name="holdfast-leases", daemon=True)
             self._thread.start()
         if when < self._awake_at:
+            self._awake_at = when
             self._changed.notify_all()
 
     def _run(self) -> None:
@@ -146,19 +147,20 @@ class Leases:
             self._do_what_is_due()  # Its variables end with it, so they keep no job in memory.
 
     def _do_what_is_due(self) -> None:
-        with self._changed:
+        with self._lock:
             now = time.monotonic()
             if self._closed:
                 return
-            times = [timer[0] for timer in self._timers]
+            times = [timer[0] for timer in self._timers.values()]
             times += [held.renew_at for held in self._held.values()]
+            # Even if that job has ended, so that the next short job need not wake this thread.
+            times += [self._awake_at] if self._awake_at > now else []
             if (first := min([*times, now + _IDLE_S])) > now:
                 self._awake_at = first
                 self._changed.wait(max(first - now, 0.001))
-                self._awake_at = 0.0
                 return
-            called = [timer for timer in self._timers if timer[0] <= now]
-            self._timers = [timer for timer in self._timers if timer[0] > now]
+            called = [timer for timer in self._timers.values() if timer[0] <= now]
+            self._timers = {key: timer for key, timer in self._timers.items() if timer[0] > now}
             # Those that are nearly due come along.
             due = [held for held in self._held.values() if held.renew_at - held.lease / 10 <= now]
         for _, function in called:
@@ -178,7 +180,7 @@ class Leases:
             self._postpone(due)
             return
         ended, cancelled = [], []
-        with self._changed:
+        with self._lock:
             for held, result in zip(due, results):
                 if not result.HasField("error"):
                     left = from_proto(result.lease_remaining) or held.lease
@@ -198,7 +200,7 @@ class Leases:
     def _postpone(self, due: list[_Held]) -> None:
         """No node has answered. A lease that must have ended by now is as good as lost."""
         now = time.monotonic()
-        with self._changed:
+        with self._lock:
             for held in due:
                 held.renew_at = now + _RETRY_S
         for held in due:

@@ -113,7 +113,7 @@ class ListEngine(Engine):
             lane = self._lanes[queue] = _Lane(Collector(rules, runs), settler, policy)
             feeds.append(feed(_Receiver(self, lane), self._subscription([queue])))
         if others := [queue for queue in self._handlers.queues if queue not in self._lanes]:
-            feeds.append(feed(self, self._subscription(others)))
+            feeds.append(self._own_feed(client, others, lock))
         self._turns: deque[_Lane | None] = deque([None, *self._lanes.values()])
         return Feeds(feeds)
 
@@ -124,7 +124,7 @@ class ListEngine(Engine):
     # --- Credits. A feed may always hold one slot's worth, so that it gets its turn.
 
     def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
-        with self._changed:
+        with self._lock:
             wanted, skipped = super().wanted(can_skip)
             if self._is_late():
                 return wanted, skipped
@@ -133,7 +133,7 @@ class ListEngine(Engine):
 
     def wanted_by(self, lane: _Lane) -> int:
         collector, size = lane.collector, lane.collector.rules.max_jobs
-        with self._changed:
+        with self._lock:
             if self._is_late():
                 return 0
             slots = max(self.slots - len(self._running) + collector.calls, 1)
@@ -154,7 +154,7 @@ class ListEngine(Engine):
             if message.HasField("expire_time"):
                 ttl_left = from_proto(message.expire_time) - granted_at(message)
                 job._expires_at = time.monotonic() + ttl_left
-            with self._changed:
+            with self._lock:
                 self._leases.add(job, message)
                 if self._is_late() or lane.collector.runs.add(job, message) == "return":
                     self._settle(job, RETURNED)
@@ -186,20 +186,20 @@ class ListEngine(Engine):
         return call
 
     def _wake(self, lane: _Lane) -> None:
-        with self._changed:
+        with self._lock:
             lane.wakes_at = _NEVER
         self._go_on()
 
     def _after_question(self) -> None:
         """The worker has learnt whether a queue has group_runs."""
-        with self._changed:
+        with self._lock:
             for lane in self._lanes.values():
                 self._send(lane.collector.unpark())
         self._go_on()
 
     def _give_back_waiting(self) -> None:
         super()._give_back_waiting()
-        with self._changed:
+        with self._lock:
             for lane in self._lanes.values():
                 self._send((job, RETURNED) for job in lane.collector.clear())
 
@@ -207,7 +207,7 @@ class ListEngine(Engine):
 
     def _on_lost(self, job: Job) -> None:
         if (lane := self._lanes.get(job.queue)) is not None:
-            with self._changed:
+            with self._lock:
                 lane.collector.remove(job)
                 lane.collector.parked.pop(job, None)
             self._mark(lane, job)
@@ -217,7 +217,7 @@ class ListEngine(Engine):
         if (lane := self._lanes.get(job.queue)) is None:
             super()._on_cancel(job)
             return
-        with self._changed:
+        with self._lock:
             job._cancel_requested = True
             if lane.collector.remove(job):
                 self._settle(job, RETURNED)
@@ -225,7 +225,7 @@ class ListEngine(Engine):
 
     def _mark(self, lane: _Lane, job: Job) -> None:
         """Cancels a running job, and its call if no other job is left in it."""
-        with self._changed:
+        with self._lock:
             call = lane.collector.running.get(job)
             if call is None:
                 return
@@ -326,7 +326,7 @@ class ListEngine(Engine):
         if (lane := self._lanes.get(job.queue)) is None:
             super()._continue_run(job, deleted)
         elif job.group is not None:
-            with self._changed:
+            with self._lock:
                 self._send(lane.collector.leave_run(job, deleted))
 
     def _on_progress(self) -> None:

@@ -15,7 +15,7 @@ import logging
 from collections import deque
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass
-from types import MappingProxyType
+from types import CoroutineType, MappingProxyType
 from typing import Any
 
 from .._job._loop import outcome_of, outlast, start_task
@@ -125,6 +125,10 @@ class ReturnedWork:
 
     def _search(self, value: Any) -> None:
         if type(value) in _PLAIN:
+            return
+        if type(value) is CoroutineType and id(value) not in self._seen:  # every `async def`
+            self._seen[id(value)] = value
+            self.pending.append(value)
             return
         self._refuse(value, _unfinished.why_uncalled(value))
         holders = []

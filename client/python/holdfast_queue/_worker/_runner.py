@@ -39,6 +39,7 @@ class Runner:
         self._threads = Threads()
         self._loop = None if loop is None else Loop(loop, tell, watches_tasks=True)
         self._chains: dict[Job, Chain] = {}
+        self._deferred: set[object] = set()
         excuse_suspensions()
 
     def chain(self, job: Job) -> Chain:
@@ -62,6 +63,30 @@ class Runner:
                 self._threads.start(lambda: context.run(chain.run), ended)
         except (RuntimeError, OSError) as error:  # Handlers have used up the threads or the files.
             ended(error)
+
+    def after_burst(self, function: Callable[[], None]) -> None:
+        """Calls it when the handlers that can run right now have had their turn.
+
+        Until then, requests for the same function are merged. It waits for no handler's end.
+        """
+        loop = asyncio._get_running_loop()  # Unlike get_running_loop, it raises no error.
+        if (key := (function, loop)) in self._deferred:
+            return
+
+        def call() -> None:
+            self._deferred.discard(key)
+            function()
+
+        self._deferred.add(key)
+        if loop is not None and self._chains:
+            loop.call_soon(call, context=contextvars.Context())
+        elif self._threads.has_backlog:
+            try:
+                self._threads.start(call)
+            except RuntimeError:  # Handlers have used up the threads.
+                call()
+        else:
+            call()
 
     def interrupt(self, job: Job) -> None:
         """Asks a handler to stop: sets job.cancelled, and cancels the task of an `async def`."""

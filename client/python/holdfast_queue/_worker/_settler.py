@@ -2,6 +2,9 @@
 
 While one call is on its way, further outcomes gather and travel together. A call that finds no node
 is repeated with its request id for as long as the lease may hold.
+
+Deletes, Completes and steps try the Work stream first. There, a delete needs no thread of this
+class: it leaves with the credit for its slot, and the stream's reader takes its result.
 """
 
 from __future__ import annotations
@@ -9,6 +12,7 @@ from __future__ import annotations
 import threading
 import time
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Callable, Optional
 
 from .._job._failures import log_failure, recorded_name, to_report
@@ -20,11 +24,14 @@ from .._model._limits import ITEMS_MAX
 from .._model._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 from .._model._states import STATES
 from .._transport._calls import Calls, identify
+from .._transport._link_calls import LinkCalls, is_final, may_be_done
+from .._transport._request_slots import RequestSlot
 from ._blocked import Blocked
 from ._completer import Completer, complete_request
 from ._leases import Leases
 from ._options import Options
 from ._policies import Policies
+from ._threads import Threads
 
 _RESULT_BYTES_MAX = 800 << 10  # of a request; proxies commonly allow 1 MiB
 _STACK_BYTES_MAX = 256 << 10  # The server keeps no more for all jobs of a request.
@@ -32,10 +39,12 @@ _READY = STATES["ready"]
 _SENDERS_MAX = 4
 _CALL_S = 15.0
 _IDLE_S = 10.0
+_PAUSE_S = 0.2
 _PATIENCE_S = 60.0  # at least; longer leases may hold for longer
 
 # With the error, if the outcome did not reach the server.
 OnSettled = Callable[[Job, Verdict, Optional[HoldfastError]], None]
+_Errors = list[Optional[HoldfastError]]  # for each lease
 OnResponse = Optional[Callable[[Any], None]]
 
 
@@ -45,8 +54,18 @@ class _Finished:
     verdict: Verdict
 
 
+@dataclass
+class _Deletion:
+    batch: list[_Finished]
+    request: Any
+    slot: RequestSlot | None
+
+
 class Settler:
-    """Thread-safe. Its threads are daemons and end when there is nothing to do."""
+    """Thread-safe. Its threads are daemons and end when there is nothing to do.
+
+    link_calls: if the owner sets it, send_deletes() must follow each settle() and each result.
+    """
 
     def __init__(
         self,
@@ -69,9 +88,17 @@ class Settler:
             self._complete, leases.call_later, self._completed, on_progress, blocked
         )
         self.policies = Policies(calls, options.backoff, calls.warnings)
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
         self._sending: set[Any] = set()  # keys with a call on its way
+        self.link_calls: LinkCalls | None = None
+        self._deletes: list[_Finished] = []  # for send_deletes
+        self._is_deleting = False
+        self._cancel_timer: Callable[[], None] = lambda: None
+        self._call_later = leases.call_later
+        self._has_listener = options.on_event is not None
+        self._threads = Threads()
         self._open = 0
         self._senders = 0
         self._idle = 0
@@ -82,14 +109,17 @@ class Settler:
         return self._open
 
     def settle(self, job: Job, verdict: Verdict) -> None:
-        """Returns at once. on_settled follows, from a thread of this."""
-        with self._changed:
+        """Returns at once. on_settled follows, from another thread."""
+        with self._lock:
             self._open += 1
             is_workflow = job._ending is not None or job._buried_by is not None
             if (job._follow_ups and verdict.kind == "done") or (
                 is_workflow and verdict.kind in ("done", "suspended", "buried")
             ):
                 self.completer.add(job, verdict)
+                return
+            if verdict.kind == "done" and self.link_calls and self.link_calls.is_open:
+                self._deletes.append(_Finished(job, verdict))
                 return
             key = (verdict.kind, verdict.delay)
             self._waiting.setdefault(key, []).append(_Finished(job, verdict))
@@ -103,12 +133,61 @@ class Settler:
 
     def wait(self, timeout: float) -> bool:
         """Waits until nothing is open. Returns whether that is so."""
-        with self._changed:
+        with self._lock:
             return self._changed.wait_for(lambda: self._open == 0, timeout)
+
+    def send_deletes(self) -> None:
+        """Adds a batch to the stream's next message, unless one is in flight. Does not block."""
+        if self._is_deleting or not self._deletes or (link_calls := self.link_calls) is None:
+            return
+        with self._lock:
+            if self._is_deleting or not self._deletes:
+                return
+            batch = _by_size(self._deletes[:ITEMS_MAX])[0]
+            del self._deletes[: len(batch)]
+            self._is_deleting = True
+        method, request = settlement(batch[0].verdict, [one.job for one in batch], self._name)
+        deletion = _Deletion(batch, request, identify(method, request, _CALL_S))
+        if (link := link_calls.link_for(method, request)) is None:
+            self._on_thread(lambda: self._delete_by_call(deletion, unsure=False))
+            return
+        time_out = link_calls.start(link, method, request, partial(self._on_result, deletion))
+        self._cancel_timer = self._call_later(link_calls.limit(self._attempt_timeout()), time_out)
+
+    def _on_result(self, deletion: _Deletion, result: Any) -> None:
+        self._cancel_timer()
+        if not is_final(result):
+            self._on_thread(lambda: self._delete_by_call(deletion, unsure=may_be_done(result)))
+        elif any(errors := _errors_of(result)) or self._has_listener:
+            # The program's listener and log handlers must not hold up the stream's reader.
+            self._on_thread(lambda: self._deleted(deletion, errors, unsure=False))
+        else:
+            self._deleted(deletion, errors, unsure=False)
+
+    def _on_thread(self, function: Callable[[], None]) -> None:
+        try:
+            self._threads.start(function, lambda _: self._on_progress())
+        except RuntimeError:  # Handlers have used up the threads.
+            self._call_later(_PAUSE_S, lambda: self._on_thread(function))
+
+    def _delete_by_call(self, deletion: _Deletion, *, unsure: bool) -> None:
+        jobs = [one.job for one in deletion.batch]
+        errors, unsure = self._repeat("Delete", deletion.request, jobs, None, unsure)
+        self._deleted(deletion, errors, unsure=unsure)
+
+    def _deleted(self, deletion: _Deletion, errors: _Errors, *, unsure: bool) -> None:
+        if deletion.slot:
+            deletion.slot.free()
+        self._report(deletion.batch, errors, unsure)
+        with self._lock:
+            self._is_deleting = False
+            self._open -= len(deletion.batch)
+            deletion.batch.clear()  # The timer's function must not keep the jobs.
+            self._changed.notify_all()
 
     def _run(self) -> None:
         while True:
-            with self._changed:
+            with self._lock:
                 self._idle += 1
                 self._changed.wait_for(lambda: self._next_key() is not None, _IDLE_S)
                 self._idle -= 1
@@ -122,7 +201,7 @@ class Settler:
                     self._waiting[key] = batch[ITEMS_MAX:]
                     del batch[ITEMS_MAX:]
             self._send_all(batch)
-            with self._changed:
+            with self._lock:
                 self._sending.discard(key)
                 self._open -= len(batch)
                 batch.clear()  # An idle thread must not keep the jobs.
@@ -156,7 +235,7 @@ class Settler:
             self._on_settled(job, Verdict("suspended"), error)
         else:
             self._on_settled(job, verdict, error)
-        with self._changed:
+        with self._lock:
             self._open -= 1
             self._changed.notify_all()
         self._on_progress()
@@ -189,10 +268,12 @@ class Settler:
             self.policies.note_limit(queue, limit)
 
     def _send(self, batch: list[_Finished]) -> None:
-        kind = batch[0].verdict.kind
         jobs = [one.job for one in batch]
         method, request = settlement(batch[0].verdict, jobs, self._name)
-        errors, unsure = self.call(method, request, jobs)
+        self._report(batch, *self.call(method, request, jobs))
+
+    def _report(self, batch: list[_Finished], errors: _Errors, unsure: bool) -> None:
+        kind = batch[0].verdict.kind
         for one, error in zip(batch, errors):
             # A delete whose first answer was lost for long finds nothing to delete.
             done_before = unsure and kind == "done" and error and error.reason == "JOB_NOT_FOUND"
@@ -200,45 +281,59 @@ class Settler:
 
     def call(
         self, method: str, request: Any, jobs: list[Job], on_response: OnResponse = None
-    ) -> tuple[list[HoldfastError | None], bool]:
+    ) -> tuple[_Errors, bool]:
         """Returns an error or None for each lease, and whether an attempt's answer was lost."""
         slot = identify(method, request, _CALL_S)
-        give_up = time.monotonic() + max(_PATIENCE_S, *(job._lease for job in jobs))
-        outcome = self._repeat(method, request, len(jobs), give_up, on_response)
+        result, unsure = None, False
+        if self.link_calls and (link := self.link_calls.link_for(method, request)):
+            result = self.link_calls.exchange(link, method, request, self._attempt_timeout())
+            unsure = may_be_done(result)
+        if is_final(result):
+            if on_response is not None:
+                on_response(result)
+            outcome = _errors_of(result), unsure
+        else:
+            outcome = self._repeat(method, request, jobs, on_response, unsure)
         if slot:
             slot.free()
         return outcome
 
     def _repeat(
-        self, method: str, request: Any, jobs: int, give_up: float, on_response: OnResponse
-    ) -> tuple[list[HoldfastError | None], bool]:
-        unsure = False
+        self, method: str, request: Any, jobs: list[Job], on_response: OnResponse, unsure: bool
+    ) -> tuple[_Errors, bool]:
+        give_up = time.monotonic() + max(_PATIENCE_S, *(job._lease for job in jobs))
         waits = method not in ("Complete", "AddSteps")  # Their callers wait without a time limit.
         while True:
-            errors: list[HoldfastError | None]
+            errors: _Errors
             timeout = self._calls.patience(_CALL_S)
             try:
                 response = self._calls.call(
-                    method, request, timeout, self._attempt_timeout(), wait_for_room=waits
+                    method,
+                    request,
+                    timeout,
+                    self._attempt_timeout(),
+                    wait_for_room=waits,
+                    maybe_done=unsure,
                 )
                 if on_response is not None:
                     on_response(response)
-                errors = [
-                    from_status(result.error) if result.HasField("error") else None
-                    for result in response.results
-                ]
+                errors = _errors_of(response)
             except QueueFull as error:  # The cluster remembers this answer for the request id.
-                return [error] * jobs, False
+                return [error] * len(jobs), False
             except HoldfastError as error:
                 if not waits and not unsure and lacks_room(error):
-                    return [error] * jobs, False
-                errors = [error] * jobs
+                    return [error] * len(jobs), False
+                errors = [error] * len(jobs)
             unsure = unsure or any(error and not error.outcome_known for error in errors)
             # Jobs of several shards: those that are done answer as before.
             passing = any(error is not None and error.retryable for error in errors)
             if not passing or self._calls.closed or time.monotonic() > give_up:
                 return errors, unsure
-            self._calls.pause(0.2)
+            self._calls.pause(_PAUSE_S)
+
+
+def _errors_of(response: Any) -> _Errors:
+    return [from_status(one.error) if one.HasField("error") else None for one in response.results]
 
 
 def _by_size(batch: list[_Finished]) -> list[list[_Finished]]:
@@ -246,7 +341,7 @@ def _by_size(batch: list[_Finished]) -> list[list[_Finished]]:
     size = 0
     for one in batch:
         own = len(one.job._result["value"])
-        if size + own > _RESULT_BYTES_MAX:
+        if size and size + own > _RESULT_BYTES_MAX:
             requests.append([])
             size = 0
         requests[-1].append(one)

@@ -21,6 +21,11 @@ class Threads:
         self._work: queue.SimpleQueue[tuple[Callable[[], None], OnError]] = queue.SimpleQueue()
         self._idle = 0
 
+    @property
+    def has_backlog(self) -> bool:
+        """Whether some work waits for its thread to wake up."""
+        return not self._work.empty()
+
     def start(self, function: Callable[[], None], then: OnError = lambda error: None) -> None:
         """then: gets what `function` raised, or None. Work that it starts can reuse the thread."""
         with self._lock:

@@ -13,7 +13,7 @@ from datetime import timedelta
 from typing import Any, Callable
 from unittest import mock
 
-from node_case import PATIENCE_S, NodeTest, main, wait_until
+from node_case import PATIENCE_S, NodeTest, main, settling_by_calls, wait_until
 
 from holdfast_queue import (
     AsyncClient,
@@ -466,9 +466,9 @@ class WorkerTest(NodeTest):
                 raise errors.pop()
             return call(name, *arguments, **options)
 
-        patch = mock.patch.object(self.hf._calls, "call", failing)
-        patch.start()
-        self.addCleanup(patch.stop)
+        for patch in (mock.patch.object(self.hf._calls, "call", failing), settling_by_calls()):
+            patch.start()
+            self.addCleanup(patch.stop)
 
     def test_a_step_outlasts_an_outage_while_its_lease_may_hold(self) -> None:
         outage = HoldfastError("no node responds", reason="UNAVAILABLE", retryable=True)

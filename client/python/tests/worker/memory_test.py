@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Any, Callable
 from unittest import mock
 
-from node_case import NodeTest, main, wait_until
+from node_case import NodeTest, main, settling_by_calls, wait_until
 
 from holdfast_queue import AsyncClient, Bury, ChildFailed, HoldfastError, Job, Skip, Snooze, Worker
 from holdfast_queue._job._remains import free_frames
@@ -106,7 +106,8 @@ class MemoryTest(NodeTest):
     def test_variables_and_errors_do_not_wait_for_the_settlement(self) -> None:
         gate, call = threading.Event(), Settler.call
         self.addCleanup(gate.set)
-        with mock.patch.object(Settler, "call", lambda *given: gate.wait() and call(*given)):
+        gated = mock.patch.object(Settler, "call", lambda *given: gate.wait() and call(*given))
+        with gated, settling_by_calls():
             worker = self.serve(self.handle)
             self.hf.enqueue_many(self.queue, list(ENDINGS))
             wait_until(lambda: [one() for one in self.buffers] == [None] * len(ENDINGS))

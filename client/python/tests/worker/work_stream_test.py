@@ -1,0 +1,244 @@
+"""The Work stream on its own socket: what travels on it, and when it falls back."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import sys
+import threading
+import unittest
+from typing import Any
+from unittest import mock
+
+import h2.config
+import h2.connection
+import h2.events
+from hyperframe.frame import GoAwayFrame
+from node_case import PATIENCE_S, NodeTest, main, wait_until
+from tests.clients.cluster import Cluster
+from tests.clients.faulty_proxy import FaultyProxy
+
+from holdfast_queue import Client, Job, Worker
+from holdfast_queue._model._protocol import METHODS, messages
+from holdfast_queue._transport._h2_call import CallBroken, H2Call
+from holdfast_queue._transport._link import Link
+from holdfast_queue._transport._socket_stream import SocketStream
+
+STREAM = "holdfast_queue._transport._socket_stream"
+LIMIT = "holdfast_queue._transport._link_calls.LinkCalls.limit"
+
+
+def link_of(worker: Worker) -> Link:
+    feed = worker._engines.all[0].feed
+    return wait_until(lambda: (link := feed._link) and link.answered and link, "a stream")
+
+
+class H2CallTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.call = H2Call("node:1", False, METHODS["Work"], (), response_bytes_max=20_000)
+        self.peer = h2.connection.H2Connection(h2.config.H2Configuration(client_side=False))
+        self.peer.initiate_connection()
+        self.peer.receive_data(self.call.outgoing())
+        self.peer.send_headers(1, [(":status", "200"), ("content-type", "application/grpc")])
+        self.call.receive(self.peer.data_to_send())
+
+    def frames(self, body: bytes) -> bytes:
+        data = messages.WorkResponse(jobs=[{"body": body}]).SerializeToString()
+        self.peer.send_data(1, len(data).to_bytes(5, "big") + data)
+        return self.peer.data_to_send()
+
+    def test_a_call_outlives_a_goaway_that_includes_it(self) -> None:
+        (response,) = self.call.receive(GoAwayFrame(0, 1).serialize() + self.frames(b"a"))
+        self.assertEqual((response.jobs[0].body, self.call.has_ended), (b"a", False))
+        self.call.receive(GoAwayFrame(0, 0).serialize())
+        self.assertTrue(self.call.has_ended)
+
+    def test_it_renews_the_window_of_its_peer(self) -> None:
+        for _ in range(600):
+            self.assertEqual(len(self.call.receive(self.frames(bytes(16_000)))), 1)
+            self.peer.receive_data(self.call.outgoing())
+
+    def test_a_message_and_the_end_wait_for_the_window(self) -> None:
+        self.call.send(messages.Job(body=bytes(70_000)))
+        self.call.finish()
+        self.assertIsNone(self.peer.receive_data(self.call.outgoing())[-1].stream_ended)
+        self.assertTrue(self.call.is_blocked)
+        self.peer.acknowledge_received_data(65_535, 1)
+        self.call.receive(self.peer.data_to_send())
+        last = self.peer.receive_data(self.call.outgoing())[-1]
+        self.assertIsInstance(last, h2.events.StreamEnded)
+
+    def test_a_large_response_is_rejected_at_its_prefix(self) -> None:
+        self.peer.send_data(1, (20_001).to_bytes(5, "big"))
+        self.assertRaises(CallBroken, self.call.receive, self.peer.data_to_send())
+
+
+class WorkStreamTest(NodeTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.stack = contextlib.ExitStack()
+        self.addCleanup(self.stack.close)
+        self.patch(LIMIT, return_value=10 * PATIENCE_S)
+        self.sends = self.spy(H2Call, "send")
+        self.calls = self.spy(type(self.hf._calls), "call")
+
+    def patch(self, *arguments: Any, **options: Any) -> Any:
+        return self.stack.enter_context(mock.patch(*arguments, **options))
+
+    def spy(self, owner: type, name: str, effect: Any = None) -> Any:
+        effect = effect or getattr(owner, name)
+        patch = mock.patch.object(owner, name, autospec=True, side_effect=effect)
+        return self.stack.enter_context(patch)
+
+    def sent(self) -> list[Any]:
+        requests = (one.args[1] for one in self.sends.call_args_list)
+        return [one for one in requests if getattr(one, "settlements", None)]
+
+    def called(self, method: str) -> list[Any]:
+        return [one.args[2] for one in self.calls.call_args_list if one.args[1] == method]
+
+    def finish(self, worker: Worker, data: Any = 0) -> None:
+        done = worker.status().counts["done"]
+        self.hf.enqueue(self.queue, data)
+        wait_until(lambda: worker.status().counts["done"] > done, "the job's end")
+
+    def test_a_delete_and_its_credit_share_a_message(self) -> None:
+        self.finish(self.work(lambda job: None, concurrency=1, on_event=None))
+        (request,) = self.sent()
+        self.assertEqual(len(request.settlements[0].delete_jobs.leases), 1)
+        self.assertEqual((request.add_credits, self.called("Delete")), (1, []))
+
+    def test_steps_and_completions_need_no_calls(self) -> None:
+        def handler(job: Job) -> None:
+            job.step("a", int)
+            job.follow_up("next", 0)
+
+        self.finish(self.work(handler))
+        actions = [one.settlements[0].WhichOneof("action") for one in self.sent()]
+        self.assertEqual(actions, ["add_steps", "complete_job"])
+        self.assertEqual(self.called("AddSteps") + self.called("Complete"), [])
+
+    def test_children_large_requests_and_steps_for_old_nodes_are_calls(self) -> None:
+        link = link_of(worker := self.work(print))
+        link_for = worker._engines.all[0].feed.link_calls.link_for
+        steps = messages.AddStepsRequest
+        self.assertIs(link_for("AddSteps", steps()), link)
+        self.assertIsNone(link_for("AddSteps", steps(children=[{}])))
+        self.assertIsNone(link_for("AddSteps", steps(steps=[{"name": "x" * 40_000}])))
+        link.adds_steps = False
+        self.assertIsNone(link_for("AddSteps", steps()))
+
+    def check_repeats(self, instead_of_result: Any) -> None:
+        deliver = Link._deliver
+
+        def lose(link: Link, sequence: int, result: Any) -> None:
+            if result is None:
+                deliver(link, sequence, None)
+            else:
+                instead_of_result(link)
+
+        self.spy(Link, "_deliver", lose)
+        for method, action in (("Delete", "delete_jobs"), ("Complete", "complete_job")):
+            worker = self.work(lambda job: job.data == "Delete" or job.follow_up("next", 0))
+            self.finish(worker, method)
+            worker.close()
+            first = getattr(self.sent()[-1].settlements[0], action)
+            self.assertTrue(first.request_id)
+            self.assertEqual(self.called(method), [first])
+        self.assertEqual(self.kinds(), ["done", "done"])
+
+    def test_after_a_broken_stream_a_call_repeats_the_request_id(self) -> None:
+        self.check_repeats(Link.cancel)
+
+    def test_after_a_late_result_a_call_repeats_the_request_id(self) -> None:
+        self.patch(LIMIT, return_value=0.05)
+        self.check_repeats(lambda link: None)
+
+    def test_a_slow_listener_holds_up_no_job(self) -> None:
+        entered, gate, ran = threading.Event(), threading.Event(), []
+        self.addCleanup(gate.set)
+        self.work(ran.append, on_event=lambda event: event.job and (entered.set(), gate.wait()))
+        self.hf.enqueue(self.queue, 0)
+        self.assertTrue(entered.wait(PATIENCE_S))
+        self.hf.enqueue(self.queue, 1)
+        wait_until(lambda: len(ran) == 2)
+
+    def test_a_delete_waits_for_no_other_handler_of_its_burst(self) -> None:
+        gate = threading.Event()
+        self.addCleanup(gate.set)
+        self.hf.enqueue_many(self.queue, range(8))
+        self.work(lambda job: job.data and gate.wait(), concurrency=8)
+        wait_until(lambda: self.kinds() == ["done"])
+
+    def test_grpc_stands_in_for_a_missing_package_or_a_failed_handshake(self) -> None:
+        for obstacle in (
+            mock.patch.dict(sys.modules, {STREAM: None}),
+            mock.patch(f"{STREAM}.connect", side_effect=OSError("no shared cipher")),
+        ):
+            with obstacle:
+                self.finish(worker := self.work(lambda job: None))
+            self.assertFalse(link_of(worker).has_socket)
+            worker.close()
+        self.assertNotIn("disconnected", [event.kind for event in self.events])
+
+    def test_a_large_job_moves_the_stream_to_grpc(self) -> None:
+        self.finish(worker := self.work(lambda job: None), bytes(300_000))
+        wait_until(lambda: not link_of(worker).has_socket)
+        self.finish(worker)
+
+    def test_a_reset_moves_the_stream_to_grpc_only_at_the_size_limit_of_a_proxy(self) -> None:
+        proxy = FaultyProxy(self.node.endpoint)
+        self.stack.callback(proxy.close)
+        self.hf = self.stack.enter_context(Client(proxy.endpoints))
+        worker = self.work(print)
+        for size, keeps_socket in ((0, True), (1 << 20, False)):
+            link = link_of(worker)
+            link._stream.written_bytes += size
+            proxy.fail()
+            wait_until(lambda link=link: link_of(worker) is not link)
+            self.assertEqual(link_of(worker).has_socket, keeps_socket)
+
+    def test_tls_and_a_token_function_keep_the_socket(self) -> None:
+        with Cluster(os.environ["HOLDFAST_BIN"], nodes=1, tls=True, auth=True) as cluster:
+            with open(cluster.environment["HOLDFAST_CA"]) as file:
+                tls, token = {"ca": file.read()}, cluster.environment["HOLDFAST_TOKEN"]
+            with Client(cluster.endpoints, tls=tls, token=lambda: token) as self.hf:
+                self.finish(self.work(lambda job: None), bytes(100_000))
+        self.assertEqual((len(self.sent()), self.called("Delete")), (1, []))
+
+    def test_a_silent_peer_gets_no_subscription_and_a_connected_one_a_ping(self) -> None:
+        self.patch(f"{STREAM}._TICK_MS", 1)
+        peer = h2.connection.H2Connection(h2.config.H2Configuration(client_side=False))
+        peer.initiate_connection()
+        pings = self.spy(H2Call, "ping")
+        for settings, why, count in ((b"", "handshake", 0), (peer.data_to_send(), "ping", 1)):
+            ours, theirs = map(self.stack.enter_context, socket.socketpair())
+            theirs.sendall(settings)
+            self.patch(f"{STREAM}.connect", return_value=ours)
+            stream = SocketStream(self.hf._nodes.current, (), messages.WorkRequest())
+            self.assertRaisesRegex(Exception, why, list, stream)
+            self.assertEqual((self.sends.call_count, pings.call_count), (count, count))
+
+    def test_a_fork_closes_its_copy_of_the_socket(self) -> None:
+        self.program("""
+            worker = Worker(hf)
+
+            @worker.job(QUEUE)
+            def handle(job):
+                link = worker._engines.all[0].feed._link
+                if os.fork() == 0:
+                    link.cancel()
+                    print("child", link._stream._socket.fileno())
+                else:
+                    os.wait()
+                    print("parent", link._stream._socket.send(b""))
+
+            worker.run()
+        """)
+        self.hf.enqueue(self.queue, 0)
+        self.expect("child -1\nparent 0")
+
+
+if __name__ == "__main__":
+    main()
