@@ -184,8 +184,8 @@ class StreamTest(ServerTest):
         before, read = self.counts().ready, self.stream._read
 
         def lose_answer() -> None:
-            wait_until(read)
-            raise ConnectionResetError(errno.ECONNRESET, "reset")
+            if read():
+                raise ConnectionResetError(errno.ECONNRESET, "reset")
 
         self.stream._read = lose_answer
         job_id = self.hf.enqueue(self.queue, "once")
