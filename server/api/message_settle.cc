@@ -128,6 +128,7 @@ Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* 
       *leases = count(settlement.bury_jobs());
       return ToCommand(settlement.bury_jobs(), out);
     case v1::Settlement::kCompleteJob:
+    case v1::Settlement::kAddSteps:
     case v1::Settlement::ACTION_NOT_SET:
       break;
   }

@@ -47,6 +47,7 @@ void FillResult(const WorkOutbox::Settled& settled, LogDuration shift, v1::Settl
   } else {
     FillLeaseResults(settling.kind, settled.result, shift, out->mutable_results());
     out->set_replayed(settled.result.outcome.replayed);
+    if (settling.adds_steps) out->set_step_count(settled.result.outcome.number.steps());
   }
 }
 
@@ -184,6 +185,7 @@ absl::Status WorkOutbox::Encode(LogDuration shift, std::string* out, HandOut* le
     window.set_settlements_max(*settlements_max);
     window.set_credits_max(kCreditsMax);
     window.set_skips_queues(true);
+    window.set_adds_steps(true);
     AppendMessageField(v1::WorkResponse::kWindowFieldNumber, window, out);
   }
   absl::Status status;

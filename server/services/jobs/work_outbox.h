@@ -38,6 +38,7 @@ struct WorkOutbox {
   struct Settling {
     uint64_t sequence = 0;
     SettleKind kind = SettleKind::kDelete;
+    bool adds_steps = false;
     size_t leases = 0;
     LeaseRefs known = {};  // the leases, if the budget knows those that the worker holds
   };

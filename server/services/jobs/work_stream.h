@@ -99,7 +99,9 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   Violation Skip(const v1::SkippedQueues& message);
   // `fault`: why it cannot be parsed; nullptr: it could.
   void Settle(const v1::Settlement& settlement, const FieldError* fault);
-  void Complete(uint64_t sequence, const v1::CompleteRequest& request);
+  // Request: CompleteRequest or AddStepsRequest.
+  template <class Request>
+  void Complete(Settling settling, const Request& request);
   // `number`: of order_.
   void Answer(uint64_t number, Settled&& settled);
   void LetGoOf(const Settled& settled) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -134,6 +136,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
 
   // --- Writing.
   void Write();
+  // Writes in a later task of the loop. REQUIRES: `writing_` is set, which keeps the call alive.
+  void WriteSoon();
 
   void OnRead(const rpc::Received* received) override;
   void OnWriteDone(bool ok) override;

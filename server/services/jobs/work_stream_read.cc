@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -36,6 +37,7 @@ const Leases& LeasesOf(const v1::Settlement& settlement) {
     case v1::Settlement::kBuryJobs:
       return settlement.bury_jobs().leases();
     case v1::Settlement::kCompleteJob:
+    case v1::Settlement::kAddSteps:
     case v1::Settlement::ACTION_NOT_SET:
       break;
   }
@@ -252,7 +254,14 @@ Violation WorkStreamCall::AddCredits(uint32_t credits) {
 
 void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* fault) {
   if (settlement.has_complete_job()) {
-    return Complete(settlement.sequence(), settlement.complete_job());
+    const v1::CompleteRequest& request = settlement.complete_job();
+    return Complete({.sequence = settlement.sequence(), .kind = SettleKindOf(request.mode())},
+                    request);
+  }
+  if (settlement.has_add_steps()) {
+    return Complete(
+        {.sequence = settlement.sequence(), .kind = SettleKind::kTouch, .adds_steps = true},
+        settlement.add_steps());
   }
   Command command;
   Settling settling{.sequence = settlement.sequence()};
@@ -292,12 +301,13 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
       ClientOf(call_));
 }
 
-void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& request) {
+template <class Request>
+void WorkStreamCall::Complete(Settling settling, const Request& request) {
   Command command;
   EncodedParts parts;
   const Violation violation = ToCommand(request, environment_.body_bytes_max, &parts, &command);
   const v1::Lease& lease = request.lease();
-  Settling settling{.sequence = sequence, .kind = SettleKindOf(request.mode()), .leases = 1};
+  settling.leases = 1;
   if (held_jobs_max_ > 0 && violation == nullptr) {
     settling.known.push_back({JobId(lease.job_id()), LeaseToken(lease.token())});
   }
@@ -305,10 +315,12 @@ void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& requ
   {
     absl::MutexLock lock(&mutex_);
     number = order_.Begin(request.has_lease() ? StrandOf(lease.job_id() % shards_) : kAllStrands);
-    auto& complete = std::get<CompleteCommand>(command.body);
-    if ((has_recorded_jobs_ || request.has_result()) && complete.mode == CompleteMode::kDelete &&
-        complete.worker.empty()) {
-      complete.worker = worker_;
+    if constexpr (std::is_same_v<Request, v1::CompleteRequest>) {
+      auto& complete = std::get<CompleteCommand>(command.body);
+      if ((has_recorded_jobs_ || request.has_result()) && complete.mode == CompleteMode::kDelete &&
+          complete.worker.empty()) {
+        complete.worker = worker_;
+      }
     }
   }
   if (violation != nullptr) {
@@ -333,6 +345,9 @@ void WorkStreamCall::Answer(uint64_t number, Settled&& settled) {
     order_.Finish(number, std::move(settled), &outbox_.settled);
     if (broken_) outbox_.settled.clear();
     Decide(&next);
+    // The same log entry may bring more results and the next job, which can share the message.
+    const bool expects_more = order_.size() > 0 || !waiting_.empty();
+    if (expects_more && std::exchange(next.write, false)) WriteSoon();
   }
   Act(&next);
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/executor.h"
 #include "server/services/jobs/work_stream.h"
 
 namespace holdfast {
@@ -31,6 +32,18 @@ void WorkStreamCall::Write() {
     Act(&next);
   }
   call_->StartWrite(std::move(encoded));
+}
+
+void WorkStreamCall::WriteSoon() {
+  call_->loop()->Post([this] {
+    {
+      absl::MutexLock lock(&mutex_);
+      ++acting_;
+    }
+    Next next;
+    next.write = true;
+    Act(&next);
+  });
 }
 
 void WorkStreamCall::OnWriteDone(bool ok) {

@@ -43,6 +43,31 @@ class Steps(child_promises.ChildContract):
         self.call("PurgeQueue", queue=self.queue, states=[v1.JOB_STATE_FINISHED])
         self.assert_refused(self.refusal("ListSteps", job_id=job.id), "NOT_FOUND", "JOB_NOT_FOUND")
 
+    @promise("Settlement.add_steps", "stores steps, as AddSteps does.")
+    @promise("SettlementResult.step_count", "as in AddStepsResponse. Otherwise 0.")
+    @promise("WorkWindow.adds_steps", "True: the server supports Settlement.add_steps.")
+    def test_a_stream_adds_steps_and_still_holds_the_job(self) -> None:
+        self.enqueue(b"a", b"b")
+        subscribe = {"queues": [self.queue], "max_held_jobs": 1, "lease": span(LONG_S)}
+        with Stream(self.nodes.method("Work"), v1.WorkRequest(subscribe=subscribe)) as stream:
+            (job,) = stream.until_parts("jobs", 1)
+            self.assertTrue(stream.answers[0].window.adds_steps)
+            plain = {"lease": job.lease, "steps": [value("a"), value("b")]}
+            once = {**plain, "request_id": self.queue}
+            stream.send(v1.WorkRequest(settlements=[
+                {"add_steps": one} for one in ({"lease": job.lease}, once, once, plain)]))
+            self.assertEqual([(one.error.code, one.replayed, one.step_count)
+                              for one in stream.until_parts("results", 4)],
+                             [(3, False, 0), (0, False, 2), (0, True, 2), (0, False, 4)])
+            self.assertTrue(self.call("AddSteps", **once).replayed)
+            self.assertEqual((len(self.steps(job.id)), self.counts().reserved), (4, 1))
+            stream.send(v1.WorkRequest(settlements=[{"complete_job": {"lease": job.lease}},
+                                                    {"add_steps": plain}]))
+            done, late = stream.until_parts("results", 6)[4:]
+            self.assertEqual((done.step_count, late.step_count), (0, 0))
+            self.assert_item(late.results[0], "NOT_FOUND", "JOB_NOT_FOUND")
+            self.assertEqual(len(stream.until_parts("jobs", 2)), 2)
+
     @promise("AddSteps", "Item errors: JOB_NOT_FOUND, LEASE_INVALID")
     @promise("AddSteps", "Idempotency: with a request_id. Without one, a repeat stores the steps")
     @promise("AddStepsResponse.results", "If it has an error, nothing was stored.")

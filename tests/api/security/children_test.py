@@ -67,6 +67,10 @@ class Children(InFolder):
             step = {"kind": "STEP_KIND_ON_ABORT", "name": "on_abort",
                     "on_abort": {"queue": queue, "job": {}}}
             self.assertEqual(client.code("AddSteps", lease=self.lease, steps=[step]), code)
+            send, responses = client.stream("Work", subscribe={"queues": ["a"]})
+            send({"settlements": [{"add_steps": {"lease": self.lease, "steps": [step]}}]})
+            result = next(one["results"][0] for one in responses if "results" in one)
+            self.assertEqual(result.get("error", {}).get("code"), 7 if code == DENIED else None)
 
     def test_a_kick_of_a_step_needs_only_manage_and_shows_others_nothing(self) -> None:
         node = self.node

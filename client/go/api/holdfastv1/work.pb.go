@@ -472,6 +472,7 @@ type Settlement struct {
 	//	*Settlement_TouchJobs
 	//	*Settlement_BuryJobs
 	//	*Settlement_CompleteJob
+	//	*Settlement_AddSteps
 	Action        isSettlement_Action `protobuf_oneof:"action"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -566,6 +567,15 @@ func (x *Settlement) GetCompleteJob() *CompleteRequest {
 	return nil
 }
 
+func (x *Settlement) GetAddSteps() *AddStepsRequest {
+	if x != nil {
+		if x, ok := x.Action.(*Settlement_AddSteps); ok {
+			return x.AddSteps
+		}
+	}
+	return nil
+}
+
 type isSettlement_Action interface {
 	isSettlement_Action()
 }
@@ -595,6 +605,11 @@ type Settlement_CompleteJob struct {
 	CompleteJob *CompleteRequest `protobuf:"bytes,6,opt,name=complete_job,json=completeJob,proto3,oneof"`
 }
 
+type Settlement_AddSteps struct {
+	// Still in progress: stores steps, as AddSteps does. Requires WorkWindow.adds_steps.
+	AddSteps *AddStepsRequest `protobuf:"bytes,7,opt,name=add_steps,json=addSteps,proto3,oneof"`
+}
+
 func (*Settlement_DeleteJobs) isSettlement_Action() {}
 
 func (*Settlement_ReleaseJobs) isSettlement_Action() {}
@@ -604,6 +619,8 @@ func (*Settlement_TouchJobs) isSettlement_Action() {}
 func (*Settlement_BuryJobs) isSettlement_Action() {}
 
 func (*Settlement_CompleteJob) isSettlement_Action() {}
+
+func (*Settlement_AddSteps) isSettlement_Action() {}
 
 // From the server. Any of its parts may be set together.
 type WorkResponse struct {
@@ -717,7 +734,9 @@ type WorkWindow struct {
 	// How many credits may be unused. > 0.
 	CreditsMax uint32 `protobuf:"varint,2,opt,name=credits_max,json=creditsMax,proto3" json:"credits_max,omitempty"`
 	// True: the server supports WorkRequest.skip. False: it is older, and ignores that field.
-	SkipsQueues   bool `protobuf:"varint,3,opt,name=skips_queues,json=skipsQueues,proto3" json:"skips_queues,omitempty"`
+	SkipsQueues bool `protobuf:"varint,3,opt,name=skips_queues,json=skipsQueues,proto3" json:"skips_queues,omitempty"`
+	// True: the server supports Settlement.add_steps. False: it is older, so call AddSteps.
+	AddsSteps     bool `protobuf:"varint,4,opt,name=adds_steps,json=addsSteps,proto3" json:"adds_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -773,6 +792,13 @@ func (x *WorkWindow) GetSkipsQueues() bool {
 	return false
 }
 
+func (x *WorkWindow) GetAddsSteps() bool {
+	if x != nil {
+		return x.AddsSteps
+	}
+	return false
+}
+
 // The answer to one Settlement.
 type SettlementResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -784,7 +810,9 @@ type SettlementResult struct {
 	// have been executed. Otherwise, nothing was done. Unset: see the results.
 	Error *status.Status `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// True if this is the remembered answer to an earlier one with the same request_id.
-	Replayed      bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// For `add_steps`: as in AddStepsResponse. Otherwise 0.
+	StepCount     uint32 `protobuf:"varint,5,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -845,6 +873,13 @@ func (x *SettlementResult) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *SettlementResult) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
 }
 
 // A lease whose worker should stop.
@@ -988,7 +1023,7 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"knowsWaits\x1a>\n" +
 	"\x10MaxAttemptsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xeb\x02\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xa8\x03\n" +
 	"\n" +
 	"Settlement\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12=\n" +
@@ -998,7 +1033,8 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\n" +
 	"touch_jobs\x18\x04 \x01(\v2\x19.holdfast.v1.TouchRequestH\x00R\ttouchJobs\x127\n" +
 	"\tbury_jobs\x18\x05 \x01(\v2\x18.holdfast.v1.BuryRequestH\x00R\bburyJobs\x12A\n" +
-	"\fcomplete_job\x18\x06 \x01(\v2\x1c.holdfast.v1.CompleteRequestH\x00R\vcompleteJobB\b\n" +
+	"\fcomplete_job\x18\x06 \x01(\v2\x1c.holdfast.v1.CompleteRequestH\x00R\vcompleteJob\x12;\n" +
+	"\tadd_steps\x18\a \x01(\v2\x1c.holdfast.v1.AddStepsRequestH\x00R\baddStepsB\b\n" +
 	"\x06action\"\xe2\x02\n" +
 	"\fWorkResponse\x12/\n" +
 	"\x06window\x18\x01 \x01(\v2\x17.holdfast.v1.WorkWindowR\x06window\x12$\n" +
@@ -1007,18 +1043,22 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\tcancelled\x18\x04 \x03(\v2\x1b.holdfast.v1.CancelledLeaseR\tcancelled\x12(\n" +
 	"\x05drain\x18\x05 \x01(\v2\x12.holdfast.v1.DrainR\x05drain\x12'\n" +
 	"\x0fpushing_stopped\x18\x06 \x01(\bR\x0epushingStopped\x124\n" +
-	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"y\n" +
+	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x98\x01\n" +
 	"\n" +
 	"WorkWindow\x12'\n" +
 	"\x0fsettlements_max\x18\x01 \x01(\rR\x0esettlementsMax\x12\x1f\n" +
 	"\vcredits_max\x18\x02 \x01(\rR\n" +
 	"creditsMax\x12!\n" +
-	"\fskips_queues\x18\x03 \x01(\bR\vskipsQueues\"\xa8\x01\n" +
+	"\fskips_queues\x18\x03 \x01(\bR\vskipsQueues\x12\x1d\n" +
+	"\n" +
+	"adds_steps\x18\x04 \x01(\bR\taddsSteps\"\xc7\x01\n" +
 	"\x10SettlementResult\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x122\n" +
 	"\aresults\x18\x02 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
-	"\breplayed\x18\x04 \x01(\bR\breplayed\"\x96\x01\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\x12\x1d\n" +
+	"\n" +
+	"step_count\x18\x05 \x01(\rR\tstepCount\"\x96\x01\n" +
 	"\x0eCancelledLease\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x121\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x19.holdfast.v1.CancelReasonR\x06reason\x12'\n" +
@@ -1072,11 +1112,12 @@ var file_holdfast_v1_work_proto_goTypes = []any{
 	(*TouchRequest)(nil),        // 17: holdfast.v1.TouchRequest
 	(*BuryRequest)(nil),         // 18: holdfast.v1.BuryRequest
 	(*CompleteRequest)(nil),     // 19: holdfast.v1.CompleteRequest
-	(*Job)(nil),                 // 20: holdfast.v1.Job
-	(*CallWarning)(nil),         // 21: holdfast.v1.CallWarning
-	(*LeaseResult)(nil),         // 22: holdfast.v1.LeaseResult
-	(*status.Status)(nil),       // 23: google.rpc.Status
-	(*Lease)(nil),               // 24: holdfast.v1.Lease
+	(*AddStepsRequest)(nil),     // 20: holdfast.v1.AddStepsRequest
+	(*Job)(nil),                 // 21: holdfast.v1.Job
+	(*CallWarning)(nil),         // 22: holdfast.v1.CallWarning
+	(*LeaseResult)(nil),         // 23: holdfast.v1.LeaseResult
+	(*status.Status)(nil),       // 24: google.rpc.Status
+	(*Lease)(nil),               // 25: holdfast.v1.Lease
 }
 var file_holdfast_v1_work_proto_depIdxs = []int32{
 	5,  // 0: holdfast.v1.WorkRequest.subscribe:type_name -> holdfast.v1.Subscribe
@@ -1092,22 +1133,23 @@ var file_holdfast_v1_work_proto_depIdxs = []int32{
 	17, // 10: holdfast.v1.Settlement.touch_jobs:type_name -> holdfast.v1.TouchRequest
 	18, // 11: holdfast.v1.Settlement.bury_jobs:type_name -> holdfast.v1.BuryRequest
 	19, // 12: holdfast.v1.Settlement.complete_job:type_name -> holdfast.v1.CompleteRequest
-	8,  // 13: holdfast.v1.WorkResponse.window:type_name -> holdfast.v1.WorkWindow
-	20, // 14: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
-	9,  // 15: holdfast.v1.WorkResponse.results:type_name -> holdfast.v1.SettlementResult
-	10, // 16: holdfast.v1.WorkResponse.cancelled:type_name -> holdfast.v1.CancelledLease
-	11, // 17: holdfast.v1.WorkResponse.drain:type_name -> holdfast.v1.Drain
-	21, // 18: holdfast.v1.WorkResponse.warnings:type_name -> holdfast.v1.CallWarning
-	22, // 19: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
-	23, // 20: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
-	24, // 21: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
-	1,  // 22: holdfast.v1.CancelledLease.reason:type_name -> holdfast.v1.CancelReason
-	13, // 23: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	20, // 13: holdfast.v1.Settlement.add_steps:type_name -> holdfast.v1.AddStepsRequest
+	8,  // 14: holdfast.v1.WorkResponse.window:type_name -> holdfast.v1.WorkWindow
+	21, // 15: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
+	9,  // 16: holdfast.v1.WorkResponse.results:type_name -> holdfast.v1.SettlementResult
+	10, // 17: holdfast.v1.WorkResponse.cancelled:type_name -> holdfast.v1.CancelledLease
+	11, // 18: holdfast.v1.WorkResponse.drain:type_name -> holdfast.v1.Drain
+	22, // 19: holdfast.v1.WorkResponse.warnings:type_name -> holdfast.v1.CallWarning
+	23, // 20: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
+	24, // 21: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
+	25, // 22: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
+	1,  // 23: holdfast.v1.CancelledLease.reason:type_name -> holdfast.v1.CancelReason
+	13, // 24: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_work_proto_init() }
@@ -1123,6 +1165,7 @@ func file_holdfast_v1_work_proto_init() {
 		(*Settlement_TouchJobs)(nil),
 		(*Settlement_BuryJobs)(nil),
 		(*Settlement_CompleteJob)(nil),
+		(*Settlement_AddSteps)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
