@@ -17,7 +17,7 @@
 //
 // Invariants: CheckInvariants() lists and checks them all.
 // Bounds: hot jobs <= Options::hot_jobs_max + unflushed jobs + the windows' minimum of one
-// command; work a command is O(log n) in hot jobs, and independent of backlog and queues.
+// command + a MemoryLoan; work a command is O(log n) in hot jobs, whatever the backlog and queues.
 // Thread-safety: thread-compatible; owned by one shard. Reads no clock, draws no randomness,
 // iterates no hash map where order could show.
 
@@ -142,6 +142,7 @@ class Machine {
   friend class HistoryQueries;
   friend class JobNewsFeed;
   friend class KeyQueries;
+  friend class MemoryLoan;
   friend class PushQueries;
   friend class TravelQueries;
 

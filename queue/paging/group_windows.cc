@@ -96,6 +96,7 @@ void GroupWindows::JobEvicted(const Job& job) {
 bool GroupWindows::TryEvict(GroupNode* node) {
   if (node == nullptr || node->unflushed || node->has_hot_jobs()) return false;
   const GroupRecord& group = node->record;
+  if (group.queue == hot_queues_->borrower()) return false;
   const auto sets = MembershipsOf(group, tables_);
   for (const auto& [set, key] : sets) {
     if (key < set->window_end()) return false;

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/check.h"
@@ -19,6 +20,9 @@ namespace holdfast {
 class HotQueues {
  public:
   size_t size() const { return ring_.size(); }
+  // The queue that gives nothing back: see MemoryLoan. It may have been deleted.
+  std::optional<QueueId> borrower() const { return borrower_; }
+  void set_borrower(std::optional<QueueId> queue) { borrower_ = queue; }
 
   // A live job of the queue has come into memory.
   void AddJob(QueueState* queue) {
@@ -48,6 +52,7 @@ class HotQueues {
  private:
   std::vector<QueueState*> ring_;
   size_t cursor_ = 0;
+  std::optional<QueueId> borrower_;
 };
 
 }  // namespace holdfast

@@ -39,7 +39,10 @@ size_t Windows::RefillLow() const { return std::min(limits_.window_jobs_low, Win
 
 size_t Windows::DurableRows() const {
   const GroupTable& groups = tables_->groups;
-  return tables_->jobs.size() - unflushed_jobs_ + groups.size() - groups.unflushed();
+  const size_t rows = tables_->jobs.size() - unflushed_jobs_ + groups.size() - groups.unflushed();
+  const std::optional<QueueId> id = borrower();
+  const QueueState* const queue = id.has_value() ? tables_->queues.Find(*id) : nullptr;
+  return queue == nullptr ? rows : rows - std::min<size_t>(rows, queue->hot_jobs);
 }
 
 void Windows::SetUnflushed(JobNode* node, bool unflushed) {
@@ -217,6 +220,7 @@ bool Windows::TryEvict(JobNode* node) {
   PagedSet* ttl = nullptr;
   const SetKey ttl_place = TtlPlaceOf(job);
   QueueState* queue = tables_->queues.Find(job.queue);
+  if (queue != nullptr && set == &queue->ready && job.queue == borrower()) return false;
   if (queue != nullptr && places.expires != LogTime::Never()) {
     ttl = &queue->Set(SetKind::kTtl);
     if (ttl_place < ttl->window_end()) return false;
@@ -284,6 +288,7 @@ void Windows::ShrinkWindowsOf(QueueState* queue, size_t members_max) {
 
 // Shrinks all windows before it evicts: a job leaves memory only if no window includes it.
 void Windows::ShrinkQueue(QueueState* queue, size_t members_max) {
+  if (queue->record.id == borrower()) return;
   const size_t slack = members_max / 4;
   PagedSet* over[std::size(kJobSets)];
   size_t count = 0;
@@ -344,6 +349,7 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
   groups_.Flushed(groups, &queues);
   if (part == FlushedPart::kMoreFollow) {
     for (const QueueId id : queues) {
+      if (id == borrower()) continue;
       if (QueueState* queue = tables_->queues.Find(id)) ShrinkWindowsOf(queue, WindowMax());
     }
     kept_flushed_.insert(kept_flushed_.end(), queues.begin(), queues.end());

@@ -4,8 +4,8 @@
 // rows, asks for more ahead of need, and evicts jobs that are durable and outside all windows of
 // their sets. None of this shows in an outcome.
 //
-// Bounds: Limits, plus the jobs that are not durable yet.
-// Thread-safety: thread-compatible.
+// Bounds: Limits, plus the jobs that are not durable yet, and the rows of the borrower
+// (MemoryLoan). Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_QUEUE_PAGING_WINDOWS_H_
 #define HOLDFAST_QUEUE_PAGING_WINDOWS_H_
@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,10 @@ class Windows {
 
   // REQUIRES: window_jobs_max > 0.
   Windows(const Limits& limits, Tables* tables, DedupKeys* dedups);
+
+  const Limits& limits() const { return limits_; }
+  std::optional<QueueId> borrower() const { return hot_queues_.borrower(); }
+  void set_borrower(std::optional<QueueId> queue) { hot_queues_.set_borrower(queue); }
 
   // --- Jobs that commands create, change and end.
   JobNode* Create(QueueState* queue, const Job& job);
@@ -95,7 +100,7 @@ class Windows {
   bool IsShort(const PagedSet& set) const {
     return !set.complete() && set.refill() == PagedSet::Refill::kNone && !set.Has(RefillLow());
   }
-  // Flushed jobs and groups in memory.
+  // Flushed jobs and groups in memory, without the borrower's.
   size_t DurableRows() const;
   void SetUnflushed(JobNode* node, bool unflushed);
 

@@ -57,6 +57,8 @@ Shard::Options ShardOptions(NodeId node, uint64_t incarnation, const Setup& setu
     options.machine.window_jobs_low = setup.window_jobs_max / 2;
   }
   options.machine.hot_jobs_max = setup.hot_jobs_max;
+  // Replicas must agree whether or not their queues borrow memory.
+  if ((node.value() + incarnation) % 3 == 0) options.node_hot_jobs_max = 200;
   options.overlay_bytes_max = 1 << 20;
   // Every other run of a node treats many of its enqueues as large, and logs the largest in parts.
   if ((node.value() + incarnation) % 2 == 0) {

@@ -20,6 +20,7 @@ ShardReplica* ReplicaAssembly::Add(ShardReplica::Options options, ShardReplica::
   options.group.self = options.client.self = options_.self;
   parts.shard.holders = &holders_;
   parts.shard.overlay_bytes = &overlay_bytes_;
+  parts.shard.node_hot_jobs = &hot_jobs_;
   parts.shard.pins = &pins_;
   parts.shard.paces = &paces_;
   parts.shard.on_lost = [this] { OnLost(); };

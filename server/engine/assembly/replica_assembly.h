@@ -71,6 +71,7 @@ class ReplicaAssembly final : public Forwarder {
   NodePeers* peers_ = nullptr;
   LeaderTable leaders_;
   std::atomic<uint64_t> overlay_bytes_ = 0;
+  std::atomic<uint64_t> hot_jobs_ = 0;
   std::atomic<size_t> served_watches_ = 0;
   Shard::Paces paces_;
   HolderRegistry holders_;

@@ -15,6 +15,7 @@ Shard::Options ShardOptions(const NodeEngine::Options& node) {
   Shard::Options options;
   options.proposer.small_entries_in_flight_max = 2;
   options.machine.hot_jobs_max = std::max<uint64_t>(node.hot_jobs_max / node.shards, 1024);
+  options.node_hot_jobs_max = node.hot_jobs_max;
   options.backing = node.backing;
   // With one shard, a beanstalkd connection pipelines commands for different tubes.
   if (node.shards == 1) options.proposer.bulk_bytes = BulkScheduler::kOff;

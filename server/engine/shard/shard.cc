@@ -16,6 +16,7 @@
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 #include "server/engine/shard/answer_size.h"
+#include "server/engine/shard/expected_arrivals.h"
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/outbox_room.h"
 #include "server/engine/shard/overlay/restore_machine.h"
@@ -114,7 +115,9 @@ Shard::Shard(const Options& options, Parts parts)
               .pins = parts_.pins,
               .overlay_bytes = parts_.overlay_bytes,
               .on_dirty = parts_.on_dirty,
-              .parts_wait_micros = options.parts_wait_micros}),
+              .parts_wait_micros = options.parts_wait_micros,
+              .node_hot_jobs = parts_.node_hot_jobs,
+              .node_hot_jobs_max = options.node_hot_jobs_max}),
       transfer_({.shard = options.shard,
                  .executor = parts_.executor,
                  .reader = parts_.reader,
@@ -172,6 +175,7 @@ void Shard::Submit(Submission submission) {
   if (submission.command.size() >= options_.proposer.bulk_bytes) {
     submission.since_micros = parts_.executor->MonotonicMicros();
   }
+  if (waiting_.table()->size() > 0) ExpectArrivals(*machine_, &submission);
   proposer_.Submit(std::move(submission));
   SchedulePump();
 }

@@ -91,6 +91,8 @@ class Shard final : public StateMachine {
     int64_t undecided_micros_max = 10'000'000;
     // How long a flush waits for a command's last part, to avoid storing the earlier ones.
     int64_t parts_wait_micros = 2'000'000;
+    // A queue may borrow memory while all shards of the node keep at most so many rows. 0: never.
+    uint64_t node_hot_jobs_max = 0;
   };
   // What the shards of a node share, to pace their bulk work.
   using Paces = BulkThrottle::Node;
@@ -111,8 +113,9 @@ class Shard final : public StateMachine {
     // This node was judged lost; the others are to be told of `holders->lost()`. May be empty.
     std::function<void()> on_lost = nullptr;
     Paces* paces = nullptr;
-    Executor* large_reader = nullptr;           // for large payloads; may be `reader`
-    StateTransfer::RunDrop run_drop = nullptr;  // may be empty: then drops run between flushes
+    Executor* large_reader = nullptr;                // for large payloads; may be `reader`
+    StateTransfer::RunDrop run_drop = nullptr;       // may be empty: then drops run between flushes
+    std::atomic<uint64_t>* node_hot_jobs = nullptr;  // as of the last flush
   };
 
   using Frozen = ShardFlush::Frozen;

@@ -1,11 +1,13 @@
 #include "server/engine/shard/shard_flush.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "queue/memory_loan.h"
 
 namespace holdfast {
 namespace {
@@ -77,11 +79,28 @@ std::shared_ptr<const Generation> ShardFlush::Flushed() {
   unreported_jobs_ = std::move(released.jobs);
   unreported_keys_ = std::move(released.dedups);
   unreported_groups_ = std::move(released.groups);
+  ReviewLoan(unreported_groups_);
   if (ReportSome(kFlushedSliceRows)) ReportRestLater();
   flushed_ = frozen_;
   log_->Flushed(flushed_);
   CountBytes();
   return std::move(released.retired);
+}
+
+void ShardFlush::ReviewLoan(const std::vector<GroupId>& changed) {
+  if (parts_.node_hot_jobs_max == 0) return;
+  MemoryLoan loan(parts_.machine);
+  // Counts first and checks then, so that two loops cannot take the same room.
+  const auto claim = [this](uint64_t rows) {
+    const uint64_t more = rows - std::exchange(counted_hot_jobs_, rows);
+    return parts_.node_hot_jobs->fetch_add(more) + more <= parts_.node_hot_jobs_max;
+  };
+  std::optional<QueueId> borrower = loan.FindApplicant(changed);
+  if (!claim(loan.RowsWith(borrower))) {
+    borrower.reset();
+    claim(loan.RowsWith(borrower));
+  }
+  loan.LendTo(borrower, &unreported_jobs_, &unreported_groups_);
 }
 
 bool ShardFlush::ReportSome(size_t rows) {
@@ -116,6 +135,8 @@ void ShardFlush::ReportRestLater() {
 void ShardFlush::OthersFlushed() {
   StoreChanged();
   if (restored_) log_->Flushed(flushed_);
+  ReviewLoan({});
+  if (!unreported_jobs_.empty() || !unreported_groups_.empty()) ReportRestLater();
 }
 
 void ShardFlush::StoreChanged() {

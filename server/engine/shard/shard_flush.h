@@ -42,6 +42,8 @@ class ShardFlush {
     std::atomic<uint64_t>* overlay_bytes = nullptr;  // of all shards of the node
     std::function<void()> on_dirty;                  // overlay_bytes has changed
     int64_t parts_wait_micros = 0;
+    std::atomic<uint64_t>* node_hot_jobs = nullptr;  // may be nullptr if the limit is 0
+    uint64_t node_hot_jobs_max = 0;
   };
   struct Frozen {
     std::shared_ptr<const Generation> generation;
@@ -76,6 +78,9 @@ class ShardFlush {
 
  private:
   void StoreChanged();
+  // Lends a queue of the `changed` groups the memory that the node's shards do not use, or
+  // takes it back.
+  void ReviewLoan(const std::vector<GroupId>& changed);
   // Reports up to `rows` of the unreported jobs and keys to the machine. False if that was all.
   bool ReportSome(size_t rows);
   void ReportRestLater();
@@ -89,6 +94,7 @@ class ShardFlush {
   int64_t parts_deadline_micros_ = 0;  // of freeze_
   bool has_stored_parts_ = false;
   uint64_t counted_bytes_ = 0;
+  uint64_t counted_hot_jobs_ = 0;
   std::vector<JobId> unreported_jobs_;
   std::vector<DedupRef> unreported_keys_;
   std::vector<GroupId> unreported_groups_;

@@ -80,6 +80,73 @@ TEST(Flushing, TellsTheLogAgainWhenOthersAreFlushed) {
   EXPECT_EQ(node.log().compacted(), node.shard().applied().index);
 }
 
+// Two shards, whose node has room for one queue of 100 groups with a job each.
+class Borrowing : public ::testing::Test {
+ protected:
+  static TestNode::Options WithRoom() {
+    TestNode::Options options = SmallWindows();
+    options.shards = 2;
+    options.node_hot_jobs_max = 300;
+    return options;
+  }
+
+  Borrowing() {
+    node_.Start();
+    for (const uint32_t shard : {0u, 1u})
+      node_.OnLoop([&] { node_.shard(shard).RaiseTo(kNewestLevel); });
+    node_.events().RunUntilIdle();
+  }
+
+  // Adds 100 jobs and flushes them.
+  std::vector<JobId> Fill(uint32_t shard, int groups) {
+    std::vector<JobId> jobs;
+    for (int i = 0; i < 100; ++i) {
+      const std::string group = absl::StrCat("tenant ", i % groups);
+      JobSpec spec;
+      spec.group = group;
+      jobs.push_back(node_.Enqueued(node_.Enqueue(node_.QueueIn(shard), "x", spec)));
+    }
+    node_.BeginFlush(shard);
+    EXPECT_TRUE(node_.EndFlush().ok());
+    return jobs;
+  }
+
+  int Hot(const std::vector<JobId>& jobs) {
+    node_.events().RunUntilIdle();
+    const Machine& machine = node_.shard(static_cast<uint32_t>(jobs[0].value() % 2)).machine();
+    machine.CheckInvariants();
+    int hot = 0;
+    for (const JobId job : jobs) hot += machine.FindHotJob(job) != nullptr ? 1 : 0;
+    return hot;
+  }
+
+  TestNode node_{WithRoom()};
+};
+
+TEST_F(Borrowing, OnlyAQueueWithManyGroupsStaysInMemory) {
+  EXPECT_LE(Hot(Fill(0, 8)), 10);
+  EXPECT_EQ(Hot(Fill(1, 100)), 100);
+}
+
+TEST_F(Borrowing, ShardsShareTheRoom) {
+  EXPECT_EQ(Hot(Fill(0, 100)), 100);
+  EXPECT_LE(Hot(Fill(1, 100)), 10);
+}
+
+TEST_F(Borrowing, EndsWhenTheQueueOutgrowsTheRoom) {
+  const std::vector<JobId> first = Fill(0, 100);
+  EXPECT_EQ(Hot(Fill(0, 100)), 100);
+  Fill(0, 100);
+  EXPECT_LE(Hot(first), 10);
+}
+
+TEST_F(Borrowing, AnIdleQueueLeavesTheRoomToAnother) {
+  const std::vector<JobId> idle = Fill(0, 100);
+  node_.OnLoop([&] { node_.shard(0).Flushed(); });
+  EXPECT_LE(Hot(idle), 10);
+  EXPECT_EQ(Hot(Fill(1, 100)), 100);
+}
+
 TEST(Flushing, GivesTheMemoryBack) {
   TestNode node({});
   node.Start();

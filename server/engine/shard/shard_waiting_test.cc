@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/routing/testing/test_node.h"
 
 namespace holdfast {
@@ -55,6 +57,30 @@ TEST(Waiting, ReserveIsGrantedInTheEntryThatEnqueues) {
   ASSERT_TRUE(reserve.has_value());
   EXPECT_EQ(node.log().last(), entry);
   EXPECT_EQ(DecodePayload(reserve->payloads.at(0).bytes)->body, "hello");
+}
+
+TEST(Waiting, ReserveIsGrantedInTheEntryThatDeliversAJobOrTheLastResult) {
+  TestNode node({.shards = 2});
+  node.Start();
+  node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
+  const std::string queue = node.QueueIn(0);
+  const auto deliver = [&](uint64_t transfer, const Arrival& arrival) {
+    const auto reserve = node.Reserve(queue, absl::Seconds(5));
+    node.events().RunUntilIdle();
+    const LogIndex before = node.log().last();
+    node.Await(node.Execute(DeliverCommand{
+        .from = ShardId(1), .to = ShardId(0), .transfer = transfer, .arrivals = {arrival}}));
+    EXPECT_EQ(node.log().last(), Next(before)) << transfer;
+    return LeaseOf(reserve);
+  };
+  const std::string job = EncodeAddressedJob(queue, {}, {});
+  const LeaseRef parent = deliver(1, {.job = *DecodeAddressedJob(job)});
+  const std::string child = EncodeChild(JobRole::kChild, node.QueueIn(1), parent.job, "a");
+  node.Await(node.Execute(CompleteCommand{
+      .held = parent, .mode = CompleteMode::kSuspend, .follow_ups = {*DecodeAddressedJob(child)}}));
+  const std::string end =
+      EncodeStep({.kind = StepKind::kEnd, .name = "a", .child = JobId(3), .ending = Ending::kDone});
+  EXPECT_EQ(deliver(2, {.parent = parent.job, .step = end}).job, parent.job);
 }
 
 // --- Nodes that are lost.

@@ -27,6 +27,7 @@ void TestNode::MakeShards() {
                                              }});
   Shard::Options options;
   options.machine = options_.machine;
+  options.node_hot_jobs_max = options_.node_hot_jobs_max;
   options.proposer = options_.proposer;
   options.waiters_max = options_.waiters_max;
   options.overlay_bytes_max = options_.overlay_bytes_max;

@@ -81,6 +81,7 @@ class TestNode {
     RetryPolicy new_default_retry = {};
     NodeId node = NodeId(1);
     std::function<void()> on_lost = nullptr;  // replaces the announcement of a loss
+    uint64_t node_hot_jobs_max = 0;
   };
 
   explicit TestNode(const Options& options);

@@ -14,7 +14,7 @@ namespace holdfast {
 // One encoded command and who waits for its outcome.
 struct Submission {
   std::string command;  // server/engine/codec/command_codec
-  std::string queue;    // of an enqueue, for the reserves that wait there
+  std::string queue;    // of an enqueue or a transfer, for the reserves that wait there
   uint32_t jobs = 0;    // that the command adds
   ExecuteDone done;     // may be empty: nobody waits
   Admission::Permit permit;
