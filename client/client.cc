@@ -223,7 +223,8 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
   const Attempt attempt = [&](const Node& node, grpc::ClientContext* context) {
     warnings_.AskToReject(context);
     grpc::Status status = plain_attempt(node, context);
-    if (!status.ok() || routing.key == nullptr) return status;
+    // An attempt on a kept stream makes no call, so it has no headers.
+    if (!status.ok() || routing.key == nullptr || context->c_call() == nullptr) return status;
     if (const auto hint = ReadHint(*context)) routes_->Learn(routing.key(hint->shards), *hint);
     return status;
   };

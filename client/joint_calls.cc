@@ -47,6 +47,9 @@ std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Meth
   grpc::Status last;
   absl::StatusOr<Response> answer = client_->Invoke<Response>(
       &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
+        if constexpr (std::is_same_v<Request, v1::EnqueueRequest>) {
+          if (callers == 1) return lone_.Send(node, context, request, response);
+        }
         is_in_doubt |= !last.ok() && !NothingWasDone(FromGrpc(last));
         last = (node.holdfast()->*method)(context, request, response);
         if (last.ok() || callers == 1 || is_in_doubt) return last;

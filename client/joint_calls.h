@@ -22,6 +22,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/enqueue_options.h"
+#include "client/lone_enqueues.h"
 #include "client/rounds.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 
@@ -59,6 +60,7 @@ class JointCalls {
   std::vector<std::optional<Reserved>> ReserveFor(size_t callers, const std::string& queue);
 
   Client* const client_;
+  LoneEnqueues lone_;
   std::atomic<bool> has_seen_group_{false};
   Rounds<v1::JobSpec, std::optional<absl::StatusOr<EnqueuedJob>>> enqueues_;
   Rounds<std::monostate, std::optional<Reserved>> reserves_;
