@@ -4,6 +4,7 @@ Each is a generator: it prepares, yields, makes the load that is measured, and m
 before it cleans up. `size` scales a count.
 """
 
+import collections
 import concurrent.futures
 import functools
 import os
@@ -65,10 +66,17 @@ def half_puts(nodes: Nodes, size: Size) -> Steps:
 
 
 def flood(nodes: Nodes, size: Size) -> Steps:
-    """A producer keeps many gRPC enqueues in flight."""
+    """A producer keeps many gRPC enqueues in flight, on four connections at a time."""
+    requests = [field(1, b"load") + field(2, field(1, bytes(100)))] * min(size(250), CALLS_MAX)
+    flying: collections.deque[Calls] = collections.deque()
+    rounds, accepted = size(200_000) // len(requests), 0
     yield
-    nodes.run("bench", "enqueue", "--queue", "load", "--in-flight", size(1000), "--seconds", 0,
-              "--jobs", size(200_000), *OWN_CALLS)
+    for _ in range(rounds):
+        flying.append(Calls(nodes.addresses[1], "Enqueue", requests))
+        if len(flying) == 4:
+            accepted += flying.popleft().finish()
+    if accepted + sum(calls.finish() for calls in flying) < rounds * len(requests):
+        raise Failed("an enqueue was refused")
     yield
     _purge(nodes)
 

@@ -62,7 +62,8 @@ class Nodes:
     """A cluster on loopback. Clients talk to node 1."""
 
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path, count: int,
-                 flags: Sequence[str] = ()) -> None:
+                 flags: Sequence[str] = (), cores: Sequence[int] = ()) -> None:
+        self._prefix = ["taskset", "--cpu-list", ",".join(map(str, cores))] if cores else []
         self.binary, self.folder, self.count, self.flags = binary, folder, count, flags
         self.addresses = {node: reserve_address() for node in range(1, count + 2)}
         self.port = reserve_port()
@@ -79,7 +80,7 @@ class Nodes:
     def start(self, node: int, *flags: str) -> None:
         self.processes[node] = Node(
             self.binary, *self.flags, *flags, folder=self.folder / str(node), node_id=node,
-            listen=self.addresses[node], max_body_bytes=16 * MIB,
+            listen=self.addresses[node], max_body_bytes=16 * MIB, prefix=self._prefix,
             listen_beanstalk=f"127.0.0.1:{self.port}" if node == 1 else "none")
 
     def await_serving(self, node: int) -> None:

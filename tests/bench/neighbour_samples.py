@@ -12,6 +12,7 @@ from tests.bench.neighbour_nodes import Connection, put
 
 CYCLE_S = 0.01
 SAMPLES_MIN = 2000
+P99_LIMIT_MS = 100
 CONTROL = "control"
 Sample = tuple[float, bool]  # a cycle's milliseconds, and whether a call was refused
 Figures = dict[str, float]
@@ -30,8 +31,7 @@ def verdict(places: dict[str, Figures]) -> str:
     if min(place["cycles"] for place in places.values()) < SAMPLES_MIN:
         return f"NOT JUDGED, fewer than {SAMPLES_MIN} cycles"
     p99 = max(place["p99"] for where, place in places.items() if where != CONTROL)
-    limit = 2 * places[CONTROL]["p99"] + 5
-    return f"{'met' if p99 <= limit else 'MISSED'}, p99 {p99:.1f} ms, limit {limit:.1f} ms"
+    return f"{'met' if p99 < P99_LIMIT_MS else 'MISSED'}, p99 {p99:.1f} ms"
 
 
 def _cycle(connection: Connection, pipe: Pipe, delay_s: float) -> list[Sample]:

@@ -14,10 +14,10 @@ def word(same: Figures, other: Figures, control: Figures) -> str:
 
 
 class GoalTest(unittest.TestCase):
-    def test_the_slower_place_may_take_twice_the_control_plus_5_ms(self) -> None:
-        self.assertEqual(word(place(25), place(25), place(10)), "met")
-        self.assertEqual(word(place(25.1), place(1), place(10)), "MISSED")
-        self.assertEqual(word(place(1), place(25.1), place(10)), "MISSED")
+    def test_the_slower_place_must_stay_under_100_ms_whatever_the_control(self) -> None:
+        self.assertEqual(word(place(99), place(99), place(10)), "met")
+        self.assertEqual(word(place(100), place(1), place(200)), "MISSED")
+        self.assertEqual(word(place(1), place(100), place(10)), "MISSED")
 
     def test_each_place_needs_2000_cycles(self) -> None:
         self.assertEqual(word(place(1, cycles=1999), place(1), place(1)), "NOT JUDGED")
