@@ -35,6 +35,14 @@ namespace {
 // holds back the stream's next jobs.
 constexpr absl::Duration kSettlementBurst = absl::Minutes(1);
 
+// One job can add any number of steps, and their debt would block the renewals of its lease.
+absl::Duration StreamBurstOf(const CommandBody& body) {
+  const auto* const complete = std::get_if<CompleteCommand>(&body);
+  const bool adds_steps =
+      complete != nullptr && complete->mode == CompleteMode::kContinue && !complete->steps.empty();
+  return adds_steps ? absl::Seconds(1) : kSettlementBurst;
+}
+
 // The results and progress that a command brings.
 uint64_t NotedBytesOf(const CommandBody& body) {
   uint64_t bytes = 0;
@@ -206,7 +214,8 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
     // DeliveryOf is its own inverse.
     confined.request = DeliveryOf(RequestOfCaller(DeliveryOf(command.request), caller()));
   } else {
-    if (const auto excess = MeterStream(kSettlementBurst, added.bytes + NotedBytesOf(command.body)))
+    const uint64_t bytes = added.bytes + NotedBytesOf(command.body);
+    if (const auto excess = MeterStream(StreamBurstOf(command.body), bytes))
       return std::move(done)(Refuse(*excess, ""));
     if (!AdmitTargets(command.body, &done)) return;
     confined.request = RequestOfCaller(command.request, caller());

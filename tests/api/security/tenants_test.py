@@ -164,6 +164,21 @@ class Tenants(InFolder):
             self.assertNotIn("error", str(first(responses, "results")))
         self.assertEqual(client.code("Tokens/GetIdentity"), EXHAUSTED)
 
+    def test_steps_on_a_stream_run_into_no_debt(self) -> None:
+        # Their debt blocked the token's Touch calls for a minute, so its leases expired.
+        self.node.admin.call("Enqueue", queue="a", jobs=[{}])
+        client = self.node.grpc(self.node.token("a", "work:a", limits={"calls_per_second": 1}))
+        send, responses = client.stream("Work", subscribe={"queues": ["a"], "credits": 1})
+        lease = first(responses, "jobs")[0]["lease"]
+        steps = [{"add_steps": {"lease": lease, "steps": [{"kind": "STEP_KIND_VALUE", "name": n}]}}
+                 for n in map(str, range(50))]
+        send({"settlements": [*steps, {"complete_job": {"lease": lease}}]})
+        results = []
+        while len(results) <= len(steps):
+            results += first(responses, "results")
+        self.assertIn("IDENTITY_LIMIT", str(results[:-1]))
+        self.assertNotIn("error", str(results[-1]))
+
     def test_connections_and_waiting_workers_are_limited_and_come_back(self) -> None:
         node = self.node
         token = node.token("a", "work:a", limits={"connections": 1, "waiting_workers": 1})
