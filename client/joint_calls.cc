@@ -48,7 +48,11 @@ std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Meth
   absl::StatusOr<Response> answer = client_->Invoke<Response>(
       &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
         if constexpr (std::is_same_v<Request, v1::EnqueueRequest>) {
-          if (callers == 1) return lone_.Send(node, context, request, response);
+          if (callers == 1) {
+            is_in_doubt |= last.error_code() == grpc::UNKNOWN;
+            last = lone_.Send(node, context, request, response, &is_in_doubt);
+            return last;
+          }
         }
         is_in_doubt |= !last.ok() && !NothingWasDone(FromGrpc(last));
         last = (node.holdfast()->*method)(context, request, response);
@@ -57,6 +61,14 @@ std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Meth
         if (DetailsOf(FromGrpc(last)).reason != "IDENTITY_LIMIT") return last;
         return grpc::Status(grpc::INVALID_ARGUMENT, last.error_message(), last.error_details());
       });
+  // A node checks its limits before the request id, and the lost attempt may have filled one.
+  if (std::is_same_v<Request, v1::EnqueueRequest> && is_in_doubt && callers == 1 &&
+      absl::IsResourceExhausted(answer.status()) && IsPassing(answer.status())) {
+    return absl::UnknownError(
+        absl::StrCat("the job may have been added: its response was lost, and its retry was "
+                     "rejected: ",
+                     answer.status().message()));
+  }
   if (callers == 1 || !RefusesContent(answer.status())) return answer;
   // Invoke gives back the jobs of a Reserve that is in doubt.
   if (std::is_same_v<Request, v1::ReserveRequest>) return std::nullopt;

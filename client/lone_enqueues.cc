@@ -21,7 +21,8 @@ absl::Duration TimeLeftOfAttempt(const grpc::ClientContext& context) {
 }  // namespace
 
 grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
-                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response) {
+                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response,
+                                bool* is_in_doubt) {
   const MonotonicTime now = MonotonicTime::Now();
   Streams taken = Take(node, request.queue(), now);
   std::optional<grpc::Status> status;
@@ -29,6 +30,7 @@ grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
     const absl::Duration patience = std::min(limits_.silence_max, TimeLeftOfAttempt(*context) / 2);
     status = taken.front().Send(request, now + patience, response);
     if (!status.has_value()) {
+      *is_in_doubt = true;
       taken.clear();
       const absl::MutexLock lock(&mutex_);
       --streams_;

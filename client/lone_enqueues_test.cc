@@ -1,5 +1,6 @@
 #include "client/lone_enqueues.h"
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -14,8 +15,20 @@
 namespace holdfast {
 namespace {
 
+grpc::Status QuotaIsFull() {
+  google::rpc::ErrorInfo info;
+  info.set_reason("IDENTITY_LIMIT");
+  google::rpc::RetryInfo retry;
+  retry.mutable_retry_delay()->set_seconds(3600);
+  google::rpc::Status details;
+  details.set_code(grpc::RESOURCE_EXHAUSTED);
+  details.add_details()->PackFrom(info);
+  details.add_details()->PackFrom(retry);
+  return {grpc::RESOURCE_EXHAUSTED, "nothing was done", details.SerializeAsString()};
+}
+
 // A job's id shows its way: 1 for a call, 2 for a stream. Its request id tells the stream what to
-// do.
+// do. In the queue "quota", the first streamed job fills the quota, and its response is lost.
 class TwoWayNode final : public v1::Holdfast::Service {
  public:
   TwoWayNode() {
@@ -28,6 +41,7 @@ class TwoWayNode final : public v1::Holdfast::Service {
   grpc::Status Enqueue(grpc::ServerContext*, const v1::EnqueueRequest* request,
                        v1::EnqueueResponse* response) override {
     Note("call:" + request->request_id());
+    if (is_full_) return QuotaIsFull();
     response->add_results()->set_job_id(1);
     return grpc::Status::OK;
   }
@@ -39,7 +53,8 @@ class TwoWayNode final : public v1::Holdfast::Service {
     stream->Write({});
     for (v1::EnqueueStreamRequest request; stream->Read(&request);) {
       Note(request.request_id());
-      if (request.request_id() == "break") return {grpc::UNAVAILABLE, "stopping"};
+      if (request.queue() == "quota") is_full_ = true;
+      if (is_full_ || request.request_id() == "break") return {grpc::UNAVAILABLE, "stopping"};
       if (request.request_id() == "silent") continue;
       v1::EnqueueStreamResponse response;
       v1::EnqueueAcknowledgement* const result = response.add_acknowledgements();
@@ -70,6 +85,7 @@ class TwoWayNode final : public v1::Holdfast::Service {
 
   absl::Mutex mutex_;
   std::string seen_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<bool> is_full_ = false;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -82,7 +98,9 @@ class LoneEnqueuesTest : public ::testing::Test {
     request.set_request_id(id);
     grpc::ClientContext context;
     context.set_deadline(GrpcDeadline(absl::Minutes(2)));
-    return FromGrpc(lone_->Send(node == nullptr ? node_ : *node, &context, request, &response_));
+    bool is_in_doubt = false;
+    return FromGrpc(
+        lone_->Send(node == nullptr ? node_ : *node, &context, request, &response_, &is_in_doubt));
   }
 
   TwoWayNode server_;
@@ -135,6 +153,14 @@ TEST_F(LoneEnqueuesTest, AClientUsesTheStream) {
   for (int i = 0; i < 100'000 && !was_streamed; ++i)
     was_streamed = client.Enqueue("q", "x").value_or(0) == 2;
   EXPECT_TRUE(was_streamed);
+}
+
+// The stream's job had filled the quota, but its retry reported that nothing was done.
+TEST_F(LoneEnqueuesTest, ALimitAfterABrokenStreamLeavesTheOutcomeUnknown) {
+  Client client({.endpoint = server_.endpoint()});
+  absl::Status status;
+  for (int i = 0; i < 100'000 && status.ok(); ++i) status = client.Enqueue("quota", "x").status();
+  EXPECT_TRUE(absl::IsUnknown(status) && !NothingWasDone(status)) << status;
 }
 
 }  // namespace
