@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from holdfast_queue import Batch, Client, FakeHoldfast, Snooze
+from holdfast_queue import Batch, Client, FakeHoldfast, Snooze, TypedQueue
 
 Answer = dict[str, Any]
 
@@ -70,7 +70,7 @@ class Abilities:
         return {"changed": self._hf.wait_for_task(start(self._queue, **given)).changed}
 
     def typed(self, data: Any) -> Answer:
-        return {"unsupported": True}
+        return {"id": self._hf.enqueue(TypedQueue(self._queue, dict), data)}
 
     def test_job(self, data: Any) -> Answer:
         return {"data": FakeHoldfast().make_job(data).data}
