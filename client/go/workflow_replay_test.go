@@ -360,6 +360,29 @@ func TestPatchSparesOlderJobsAndAbortCleansUp(t *testing.T) {
 	equal(t, f.node.Now().Sub(due).Round(time.Hour), 0)
 }
 
+func TestKickedChildWithNewDataStartsOverWithAWarning(t *testing.T) {
+	f := startFlows(t)
+	log, address := f.logged(), "old"
+	on(f, "order", func(ctx context.Context, job *textJob) (string, error) {
+		read := func(context.Context) (string, error) { return job.Data, nil }
+		stored, err := holdfast.Step(ctx, job, "address", read)
+		if stored == "old" {
+			err = holdfast.Bury(errors.New("no such street"))
+		}
+		return stored, err
+	})
+	on(f, "q", func(ctx context.Context, job *intJob) (string, error) {
+		return holdfast.Call[string](ctx, job, "order", address, holdfast.StepName("o")).Result()
+	})
+	id := f.root(1)
+	f.drain()
+	address = "new"
+	f.kick(id)
+	f.drain()
+	hasResult(f, id, "new")
+	equal(t, log.count("child_starts_over"), 1)
+}
+
 func TestPatchIsFalseBetweenTwoReceivesOfOneName(t *testing.T) {
 	f := startFlows(t)
 	deployed := false

@@ -233,6 +233,22 @@ test('a job that waits for a message has passed a patch, and unread ones get a w
   assert.match(warnings.join(), /messages_unread/);
 });
 
+test('a kicked child with new data starts over with a warning', async (t) => {
+  const { hf, id, queue, child, drain, end, warnings } = await start(t);
+  const handlersFor = (address) => ({
+    [queue]: (job) => job.call(child, address, { name: 'order' }),
+    async [child](job) {
+      const stored = await job.step('address', () => job.data);
+      if (stored === 'old') throw new Bury('no such street');
+      return stored;
+    },
+  });
+  await drain(handlersFor('old'));
+  await hf.kickJobs([id]);
+  await drain(handlersFor('new'));
+  assert.deepEqual([await end(id), warnings], ['new', ['child_starts_over']]);
+});
+
 test('a job has passed a patch between two receives of one name', async (t) => {
   const { hf, id, run } = await start(t);
   await hf.send(id, 'm', 1);

@@ -59,6 +59,24 @@ class ForeignStatusesTest extends WithJobsHandler {
   }
 
   @Test
+  void messageArrivesOnceAlthoughTheProxyLosesTheResponse() {
+    long id = hf.enqueue(queue, "a").id();
+    proxy.fault = (method, number) ->
+        method.equals("SendMessage") && number <= OF_ENVOY.size() ? OF_ENVOY.get(number - 1) : null;
+    proxy.rewrite = response -> {
+      if (proxy.calls("SendMessage") == OF_ENVOY.size() + 1) {
+        throw new IllegalStateException("the node has stored the message");
+      }
+      return response;
+    };
+    try (Client client = behindProxy(PATIENCE)) {
+      client.send(JobMessage.of("paid", 1).to(id));
+    }
+    assertTrue(proxy.calls("SendMessage") > OF_ENVOY.size() + 1);
+    assertEquals(1, hf.listSteps(id).size());
+  }
+
+  @Test
   void exceptionInAnAttemptFailsItsCall() {
     var method = HoldfastGrpc.getListQueuesMethod();
     var request = ListQueuesRequest.getDefaultInstance();

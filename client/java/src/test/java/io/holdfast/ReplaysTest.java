@@ -285,6 +285,27 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
+  void kickedChildWithNewDataStartsOverAndWarns() {
+    ReturningHandler<String> order = job -> {
+      String stored = job.step("address", String.class, job::data);
+      if (stored.equals("old")) {
+        throw Verdict.bury("no such street");
+      }
+      return stored;
+    };
+    ReturningHandler<String> handler = job ->
+        job.call(ChildCall.to("order", String.class).named("o"), broken ? "old" : "new");
+    try (var log = new Log()) {
+      drain(worker(handler).on("order", String.class, order));
+      broken = false;
+      kick(root);
+      drain(worker(handler).on("order", String.class, order));
+      assertEquals("new", result());
+      assertEquals(1, log.with("child_starts_over").size());
+    }
+  }
+
+  @Test
   void patchIsFalseBetweenTwoReceivesOfOneName() {
     for (String data : List.of("a", "b")) {
       hf.send(JobMessage.of("m", data).to(root));

@@ -20,7 +20,9 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.ReactiveTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ClassUtils;
 import reactor.core.publisher.Mono;
 
 /** A step inside a transaction is stored only if its writes are. */
@@ -186,7 +188,7 @@ class StepsTest extends ShopCase {
   }
 
   @Test
-  void savepointTakesBackOnlyLaterSteps() {
+  void savepointTakesBackOnlyLaterSteps(CapturedOutput log) {
     var nested = new TransactionTemplate(new JdbcTransactionManager(db.getDataSource()));
     nested.setPropagationBehavior(PROPAGATION_NESTED);
     long id = run(job -> {
@@ -199,8 +201,12 @@ class StepsTest extends ShopCase {
       });
       job.call("inbox", "", Void.class).result();
     });
-    assertThat(client.listSteps(id)).extracting("name").containsExactly("anna", "inbox");
     assertThat(customers()).containsExactly("anna");
+    if (ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class)) {
+      assertThat(client.listSteps(id)).extracting("name").containsExactly("anna", "inbox");
+    } else { // Before Boot 3.4
+      assertThat(log).containsPattern("ben. may be in .* nested.*step_transaction_unclear");
+    }
   }
 
   @Test
