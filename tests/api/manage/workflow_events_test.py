@@ -211,6 +211,18 @@ class CrossingsTest(EventCase):
         self.assertEqual(self.counts("undos"), {"reserved": 6})
         self.cli("backup", "create", self.node.folder / "audited")
 
+    def test_cleanup_of_a_purged_job_waits_in_transit_for_room(self) -> None:
+        self.cli("queue", "set", "undos", "--max-jobs", 1)
+        self.add("undos")
+        self.listen(CLEANUP, TIMER)
+        self.cli("purge", "flows", "--yes")
+        (pair,) = self.node.wait_until(lambda: self.ask("transit", "list", "undos"))
+        self.assertEqual((pair["target_queue"], pair["jobs"]), ("undos", 1))
+        self.assertIn("1 job is in transit from purged workflows", str(self.causes("undos")))
+        self.cli("transit", "delete", "flows", "undos", "--all", codes=[1])
+        self.cli("queue", "set", "undos", "--max-jobs", 2)
+        self.node.wait_until(lambda: self.counts("undos") == {"ready": 2})
+
     def test_waiting_job_is_neither_moved_nor_replaced(self) -> None:
         key = {"dedup_key": "k", "dedup_scope": "DEDUP_SCOPE_DONE"}
         job = self.listen(**key)
