@@ -108,6 +108,22 @@ class OutboxTableTest extends NodeCase {
     assertThat(node.client().getQueue("mail").getCounts().getReady()).isEqualTo(2);
   }
 
+  /** PostgreSQL turns this commit into a rollback, but Spring reports a commit. */
+  @Test
+  void caughtErrorOfPostgresCancelsAPendingJob() {
+    source = new DriverManagerDataSource(
+        System.getenv("SPRING_DATASOURCE_URL") + "&currentSchema=empty");
+    withDatabase("holdfast.outbox.create-table=false").run(context ->
+        new TransactionTemplate(new JdbcTransactionManager(source)).executeWithoutResult(outer -> {
+          context.getBean(HoldfastTemplate.class).enqueue("aborted", "anna");
+          assertThat(node.client().getQueue("aborted").getCounts().getPending()).isOne();
+          assertThatThrownBy(() -> new JdbcTemplate(source).execute("SELECT 1 / 0"))
+              .isInstanceOf(DataAccessException.class);
+        }));
+    var counts = node.client().getQueue("aborted").getCounts();
+    assertThat(List.of(counts.getReady(), counts.getPending())).containsOnly(0L);
+  }
+
   @Test
   void otherDatabaseIsAnErrorWithAnOldNode(CapturedOutput log) throws IOException {
     var service = ServerServiceDefinition.builder(HoldfastGrpc.SERVICE_NAME)

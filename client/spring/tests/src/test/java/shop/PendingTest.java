@@ -8,20 +8,55 @@ import static org.springframework.transaction.TransactionDefinition.PROPAGATION_
 import com.zaxxer.hikari.HikariDataSource;
 import io.holdfast.HoldfastException;
 import io.holdfast.v1.QueueCounts;
+import jakarta.transaction.Synchronization;
 import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
+import java.sql.SQLTransientConnectionException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Properties;
+import java.util.concurrent.atomic.AtomicReference;
+import org.h2.jdbc.JdbcConnection;
+import org.hibernate.Session;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.ConnectionCallback;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** H2 has no outbox, so its transactions add pending jobs. */
-@SpringBootTest(properties = "spring.datasource.url=jdbc:h2:mem:pending;DB_CLOSE_DELAY=-1")
+@SpringBootTest(properties = {
+    "spring.datasource.url=jdbc:h2:mem:pending;DB_CLOSE_DELAY=-1",
+    "spring.datasource.driver-class-name=shop.PendingTest$FaultyDriver"})
 class PendingTest extends TransactionCase {
+  /** Its connections stay valid after a failed commit, as if the driver had reconnected. */
+  public static class FaultyDriver extends org.h2.Driver {
+    static final AtomicReference<SQLException> AT_COMMIT = new AtomicReference<>();
+
+    @Override
+    public Connection connect(String url, Properties info) throws SQLException {
+      return new JdbcConnection(url, info, null, null, false) {
+        @Override
+        public void commit() throws SQLException {
+          SQLException error = AT_COMMIT.getAndSet(null);
+          if (error instanceof SQLTransactionRollbackException) {
+            super.rollback();
+          } else {
+            super.commit();
+          }
+          if (error != null) {
+            throw error;
+          }
+        }
+      };
+    }
+  }
+
   private QueueCounts counts() {
     return client.getQueue("mail").getCounts();
   }
@@ -38,11 +73,27 @@ class PendingTest extends TransactionCase {
 
   private void breakConnection() {
     db.execute((ConnectionCallback<Void>) pooled -> {
-      Connection real = pooled.unwrap(org.h2.jdbc.JdbcConnection.class);
+      Connection real = pooled.unwrap(JdbcConnection.class);
       real.close();
       return null;
     });
     ((HikariDataSource) db.getDataSource()).getHikariPoolMXBean().softEvictConnections();
+  }
+
+  private void signUp(String name) {
+    db.update("INSERT INTO customer (name) VALUES (?)", name);
+    jobs.enqueue("mail", name);
+  }
+
+  /** Each transaction manager reports a failed commit in its own way. */
+  private void failCommits(SQLException error) {
+    var plain = new TransactionTemplate(new DataSourceTransactionManager(db.getDataSource()));
+    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED), plain)) {
+      assertThatThrownBy(() -> transactions.executeWithoutResult(transaction -> {
+        signUp("customer " + customers().size());
+        FaultyDriver.AT_COMMIT.set(error);
+      })).hasRootCause(error);
+    }
   }
 
   @Test
@@ -123,6 +174,58 @@ class PendingTest extends TransactionCase {
     assertThat(super.mails()).isEmpty();
     holdfast.advance(Duration.ofSeconds(61));
     assertThat(mails()).containsExactly("commit", "commit");
+  }
+
+  /** Spring reports a rollback here, which once cancelled the job of a committed change. */
+  @Test
+  void commitWithALostResponseKeepsItsJobOnAValidConnection() {
+    failCommits(new SQLTransientConnectionException("the driver has reconnected", "25S03"));
+    failCommits(new SQLException("the proxy has lost the database", "HY000", 2013));
+    holdfast.advance(Duration.ofSeconds(61));
+    assertThat(customers()).hasSize(6).containsExactlyInAnyOrderElementsOf(mails());
+  }
+
+  @Test
+  void jobOfAJpaCallbackSurvivesALostResponse() {
+    var afterFlush = new Synchronization() {
+      @Override
+      public void beforeCompletion() {
+        signUp("anna");
+        FaultyDriver.AT_COMMIT.set(new SQLTransientConnectionException("reconnected", "25S03"));
+      }
+
+      @Override
+      public void afterCompletion(int status) {}
+    };
+    assertThatThrownBy(() -> jpa.executeWithoutResult(transaction ->
+        ((Session) entities.getDelegate()).getTransaction().registerSynchronization(afterFlush)))
+        .hasRootCauseMessage("reconnected");
+    holdfast.advance(Duration.ofSeconds(61));
+    assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
+  }
+
+  @Test
+  void rejectedCommitCancelsItsJob() {
+    failCommits(new SQLTransactionRollbackException("conflict", "40001"));
+    assertThat(mails()).isEqualTo(customers()).isEmpty();
+  }
+
+  /** MyBatis does this. Spring closes a connection that it does not recognize. */
+  @Test
+  void connectionCanBeKeptUntilJustBeforeTheCommit() {
+    for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
+      transactions.executeWithoutResult(transaction -> {
+        Connection kept = DataSourceUtils.getConnection(db.getDataSource());
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+          @Override
+          public void beforeCompletion() {
+            DataSourceUtils.releaseConnection(kept, db.getDataSource());
+          }
+        });
+        signUp(transactions == jpa ? "anna" : "ben");
+      });
+    }
+    assertThat(mails()).isEqualTo(customers()).containsExactly("anna", "ben");
   }
 
   @Test

@@ -27,6 +27,7 @@ final class TransactionJobs implements TransactionSynchronization {
   private final List<PendingJob> jobs = new ArrayList<>();
   private final Map<Object, Mark> savepoints = new IdentityHashMap<>();
   private HoldfastException failure; // Of an enqueue. It forbids the commit.
+  private CommitWatch commit; // Null until the commit begins, and without JDBC.
   private boolean succeeded;
 
   private TransactionJobs() {}
@@ -46,6 +47,9 @@ final class TransactionJobs implements TransactionSynchronization {
         JdbcTransactions.setRollbackOnly();
       }
       throw error;
+    }
+    if (OpenTransactions.canRollBack()) {
+      own.watchCommit(); // A JPA callback can enqueue after the time for beforeCompletion.
     }
     if (HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasHiddenSavepoint()) {
       LOG.warn("a rollback to a savepoint will not cancel this job; upgrade to Spring Boot 3.4");
@@ -98,6 +102,7 @@ final class TransactionJobs implements TransactionSynchronization {
     } catch (SQLException error) {
       LOG.error("could not roll back a transaction that failed to add a job", error);
     }
+    watchCommit();
   }
 
   @Override
@@ -107,17 +112,29 @@ final class TransactionJobs implements TransactionSynchronization {
 
   @Override
   public void afterCompletion(int status) {
-    // In the second case, a @Transactional method has joined a transaction that had ended.
-    if (status == STATUS_COMMITTED
+    if (commit != null) {
+      commit.stop();
+    }
+    if (commit != null && commit.hasRolledBack()) {
+      cancelFrom(0);
+    } else if (status == STATUS_COMMITTED
+        // A @Transactional method has joined a transaction that had ended.
         || status == STATUS_UNKNOWN && succeeded && OpenTransactions.endedOnStack() > 1) {
       PendingJob.releaseAll(jobs);
-    } else if (hasRolledBack(status)) {
+    } else if ((commit == null || !commit.isInDoubt()) && hasRolledBack(status)) {
       cancelFrom(0);
     } else {
       for (PendingJob job : jobs) {
         LOG.warn("job {} will run within 60 s, because its commit may have succeeded", job.id());
         job.abandon();
       }
+    }
+  }
+
+  private void watchCommit() {
+    if (HoldfastTemplate.HAS_JDBC && commit == null && !jobs.isEmpty()
+        && phase().equals("processCommit")) {
+      commit = new CommitWatch();
     }
   }
 

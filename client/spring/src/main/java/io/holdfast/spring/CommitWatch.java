@@ -1,0 +1,135 @@
+package io.holdfast.spring;
+
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Finds out how the database responds to a commit. Bound to the transaction's thread.
+ *
+ * <p>Spring's status misleads in two cases. If a driver reconnects or a proxy keeps the connection,
+ * a commit whose response was lost is ROLLED_BACK. If PostgreSQL turns the commit into a rollback
+ * because of an earlier error, it is COMMITTED. So until the commit, proxies replace the
+ * connections of Spring and Hibernate.
+ */
+final class CommitWatch {
+  private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
+  private static final String SESSION_CONNECTION = "physicalConnection";
+  private static final String POSTGRES = "org.postgresql.core.BaseConnection";
+  private static final boolean HAS_POSTGRES =
+      ClassUtils.isPresent(POSTGRES, CommitWatch.class.getClassLoader());
+  // The SQLSTATEs of constraints, conflicts and triggers. 40003 means "completion unknown".
+  private static final Pattern REJECTED = Pattern.compile("(?!40003)(23|40|P0)...");
+
+  private final List<Runnable> atStop = new ArrayList<>();
+  private boolean hasRolledBack;
+  private boolean isInDoubt;
+
+  /** Watches the thread's connections, as far as reflection reaches them. */
+  CommitWatch() {
+    for (Object held : TransactionSynchronizationManager.getResourceMap().values()) {
+      try {
+        if (held instanceof ConnectionHolder holder) {
+          watchJdbc(holder);
+        } else if (ClassUtils.hasMethod(held.getClass(), "getEntityManager")) {
+          watchHibernate(StepWatch.call(StepWatch.call(held, "getEntityManager"), "getDelegate"));
+        }
+      } catch (RuntimeException error) {
+        LOG.debug("could not watch the commit of a resource", error);
+      }
+    }
+  }
+
+  /** Puts the real connections back. */
+  void stop() {
+    atStop.forEach(Runnable::run);
+    atStop.clear();
+  }
+
+  /** Returns whether the database has certainly rolled back instead of committing. */
+  boolean hasRolledBack() {
+    return hasRolledBack;
+  }
+
+  /** Returns whether the commit has failed, but may have happened. */
+  boolean isInDoubt() {
+    return isInDoubt;
+  }
+
+  private void watchJdbc(ConnectionHolder holder) {
+    if ((boolean) StepWatch.call(holder, "isTransactionActive")) { // JPA commits elsewhere.
+      replace(holder.getConnection(), one -> StepWatch.call(holder, "setConnection", one));
+    }
+  }
+
+  private void watchHibernate(Object session) {
+    var fields = new DirectFieldAccessor(
+        StepWatch.call(StepWatch.call(session, "getJdbcCoordinator"), "getLogicalConnection"));
+    if (fields.getPropertyValue(SESSION_CONNECTION) instanceof Connection real) {
+      replace(real, one -> {
+        // After a failed flush, Hibernate may have given its connection back to the pool.
+        if (fields.getPropertyValue(SESSION_CONNECTION) instanceof Connection held
+            && held.equals(real)) {
+          fields.setPropertyValue(SESSION_CONNECTION, one);
+        }
+      });
+    }
+  }
+
+  private void replace(Connection real, Consumer<Connection> set) {
+    set.accept((Connection) Proxy.newProxyInstance(
+        real.getClass().getClassLoader(), ClassUtils.getAllInterfaces(real),
+        (proxy, method, arguments) -> {
+          if (method.getName().equals("commit")) {
+            commit(real);
+            return null;
+          } else if (method.getName().equals("equals") && arguments[0] == proxy) {
+            return true;
+          }
+          try {
+            return method.invoke(real, arguments);
+          } catch (InvocationTargetException thrown) {
+            throw thrown.getCause();
+          }
+        }));
+    atStop.add(() -> set.accept(real));
+  }
+
+  private void commit(Connection real) throws SQLException {
+    stop();
+    hasRolledBack = isAborted(real);
+    isInDoubt = true;
+    try {
+      real.commit();
+      isInDoubt = false;
+    } catch (SQLException error) {
+      hasRolledBack |= REJECTED.matcher(String.valueOf(error.getSQLState())).matches();
+      isInDoubt = !hasRolledBack;
+      throw error;
+    }
+  }
+
+  private static boolean isAborted(Connection connection) {
+    if (!HAS_POSTGRES) {
+      return false;
+    }
+    try {
+      Class<?> driver = ClassUtils.resolveClassName(POSTGRES, CommitWatch.class.getClassLoader());
+      return connection.isWrapperFor(driver) && "FAILED".equals(
+          StepWatch.call(connection.unwrap(driver), "getTransactionState").toString());
+    } catch (SQLException | RuntimeException unknown) {
+      return false;
+    }
+  }
+}
