@@ -88,14 +88,13 @@ export class Connection implements StreamOwner {
 
   /** Every 250 ms: leaves a node that does not answer. */
   tick(): void {
+    // Pings do not find a silent node behind a proxy, and a retired stream may still owe results.
+    for (const retired of this.retired) this.cancelIfLate(retired);
     const stream = this.inUse;
     if (stream === undefined) return;
     this.follower?.tick(stream);
-    const { node, watch } = stream;
-    const resultsMs = this.nodes.canLeave(node) ? this.conversation.owedMs(stream) : 0;
-    const owedMs = stream.answered ? resultsMs : watch.ageMs;
-    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, owedMs));
-    else stream.flush();
+    this.cancelIfLate(stream);
+    stream.flush();
   }
 
   /** Ends all streams: those that do not end by themselves within `patienceMs`, by force. */
@@ -152,6 +151,14 @@ export class Connection implements StreamOwner {
       else if (!this.closed) this.connectAgain(stream, error);
     }
     if (this.inUse === undefined && this.retired.size === 0) this.emptied?.();
+  }
+
+  private cancelIfLate(stream: WorkStream): void {
+    const { node, watch } = stream;
+    const mayLeave = stream !== this.inUse || this.nodes.canLeave(node);
+    const resultsMs = mayLeave ? this.conversation.owedMs(stream) : 0;
+    const owedMs = stream.answered ? resultsMs : watch.ageMs;
+    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, owedMs));
   }
 
   private connectAgain(stream: WorkStream, error: HoldfastError | undefined): void {

@@ -21,12 +21,12 @@ interface Wishes {
   onDisconnect: 'expire' | 'release';
 }
 
-export function subscribeMessage(wishes: Wishes, credits: number): Subscribe {
+export function subscribeMessage(wishes: Wishes): Subscribe {
   const { name, queues, leaseMs } = wishes;
   const release = wishes.onDisconnect === 'release';
   const onDisconnect = release ? OnDisconnect.RELEASE : OnDisconnect.EXPIRE;
   const lease = leaseMs > 0 ? toDuration(leaseMs) : undefined;
-  return { queues, credits, lease, onDisconnect, worker: identity(name) };
+  return { queues, lease, onDisconnect, worker: identity(name) };
 }
 
 /** What the renewal thread needs to act for a worker whose event loop stays blocked. */
@@ -41,7 +41,7 @@ export function ownerOf(
     limitMs: timeoutMs + graceMs,
     timedOut: running.timeoutError().message,
     killAfterMs: process === 'kill' && isMainThread ? graceMs : Infinity,
-    subscription: WorkRequest.encode({ subscribe: subscribeMessage(wishes, 0) }).finish(),
+    subscription: WorkRequest.encode({ subscribe: subscribeMessage(wishes) }).finish(),
   };
 }
 

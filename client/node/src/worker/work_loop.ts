@@ -157,14 +157,15 @@ export class WorkLoop implements Conversation, Loop {
     const { jobs, skipped } = this.completions.load(this.runs, stream);
     const most = UNSETTLED_MAX - this.settlements.size + 1;
     const room = this.slots.room(this.arrivals.checking + jobs, most);
-    const credits = stopping ? 0 : Math.max(0, room - stream.credits);
+    // A stream is cancelled at once until its node responds, which would strand any pushed job.
+    const credits = stopping || !stream.answered ? 0 : Math.max(0, room - stream.credits);
     stream.credits += credits;
     const health = healthNews(stream, this.running);
     if (!stream.subscribed) {
       stream.subscribed = true;
       const maxAttempts = this.options.rules.limitsOf(this.options.queues);
       const knowsWaits = this.options.calls.maxJobs === undefined;
-      const subscribe = { ...subscribeMessage(this.options, credits), maxAttempts, knowsWaits };
+      const subscribe = { ...subscribeMessage(this.options), maxAttempts, knowsWaits };
       return { subscribe, health };
     }
     const settlements = this.settlements.take(stream);
