@@ -74,6 +74,9 @@ export class Session {
     onLoss(result, (why) => this.fail(`Connection dropped: ${why}`));
     session.on('goaway', (_code, _lastStream, reason?: Buffer) => {
       if (String(reason) === 'too_many_pings') this.owner.pingTicks *= 2;
+      // Node calls `close` next, and a closed session cannot ping. Behind a proxy that rotates its
+      // connections, a healthy Work stream would then seem silent.
+      session.close = () => undefined;
       this.retire();
     });
     for (const rpc of this.calls) rpc.begin(session);
@@ -89,7 +92,6 @@ export class Session {
     } else if (this.ticks >= owner.pingTicks + PONG_TICKS) {
       this.fail('Connection dropped: no response to a ping');
     } else if (this.ticks === owner.pingTicks && !link.session.destroyed) {
-      // After a GOAWAY, Node cancels each ping. The calls then have as long as a pong would.
       link.session.ping((error) => error ?? (this.ticks = 0));
     }
   }
@@ -107,7 +109,10 @@ export class Session {
     clearInterval(this.ticker);
     if (link === undefined) return;
     // The resets of cancelled calls go first. A silent node would never finish the close.
-    setImmediate(() => link.session.close());
+    setImmediate(() => {
+      Reflect.deleteProperty(link.session, 'close');
+      link.session.close();
+    });
     setTimeout(() => destroy(link), TICK_MS).unref();
   }
 }

@@ -125,6 +125,18 @@ test('after a GOAWAY, an open call finishes and a new one connects again', LIMIT
   assert.deepEqual(await held, HELLO);
 });
 
+test('after a GOAWAY, pings still tell a healthy connection from a dead one', LIMIT, async (t) => {
+  const { channel, held, stream } = await hold(t);
+  stream.session.goaway();
+  await until(() => !channel.session.takesCalls);
+  for (let i = 0; i < 2; ++i) {
+    tick(channel, 8);
+    await until(() => channel.session.ticks < 8);
+  }
+  tick(channel, 13);
+  assert.match((await held).message, /no response to a ping/);
+});
+
 test('a closed channel keeps its connection until its last call ends', LIMIT, async (t) => {
   const { server, channel, held, stream } = await hold(t);
   channel.close();
