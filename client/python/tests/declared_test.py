@@ -132,6 +132,21 @@ class DeclaredTest(unittest.TestCase):
                 with self.subTest(message), self.assertRaisesRegex(DataMismatch, message):
                     codec_for(TypedQueue("q", kind), codec).encode(value)
 
+    def test_a_typed_queue_rejects_a_value_that_would_be_converted_twice(self) -> None:
+        class Price(pydantic.BaseModel):
+            cents: int
+            note: str = pydantic.Field("", exclude=True)
+
+            @pydantic.field_validator("cents")
+            @classmethod
+            def from_euros(cls, euros: int) -> int:
+                return euros * 100
+
+        codec = codec_for(TypedQueue("q", Price), PLAIN_JSON)
+        with self.assertRaisesRegex(DataMismatch, "data.cents would arrive with another value"):
+            codec.encode(Price(cents=5))
+        self.assertEqual(PLAIN_JSON.decode(codec.encode(Price(cents=0, note="a"))), {"cents": 0})
+
     def test_producers_may_be_older_or_newer(self) -> None:
         self.assertEqual(as_declared({"day": "2027-01-05", "new": 1}, Tree, "data"), Tree(DAY))
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from decimal import Decimal
 from typing import Any
 
 from ._codecs import PLAIN_JSON, Codec, TypedJson
@@ -24,7 +25,9 @@ class _ReadingBack:
 
     def encode(self, value: Any, /) -> bytes:
         body = self._codec.encode(value)
-        _check_fields(value, self.decode(body), "data")
+        read = self.decode(body)
+        _check_fields(value, read, "data")
+        _check_values(value, read, "data")
         return body
 
     def decode(self, body: bytes, /) -> Any:
@@ -61,6 +64,22 @@ def _check_fields(sent: Any, read: Any, path: str) -> None:
             _check_fields(part, got, f"{path}[{key!r:.80}]")
     elif isinstance(sent, (list, tuple, set, frozenset)):
         _check_items(sent, read, path)
+
+
+def _check_values(sent: Any, read: Any, path: str) -> None:
+    """The worker runs constructors and validators again, which may convert or hash twice."""
+    if is_record(sent) and is_record(read):
+        kept, declared = _fields(read), getattr(type(sent), "model_fields", {})
+        for name, part in _fields(sent).items():
+            if not getattr(declared.get(name), "exclude", False):
+                _check_values(part, kept[name], f"{path}.{name}")
+    elif type(sent) is type(read) and isinstance(sent, (int, float, Decimal, str, bytes)):
+        # Unlike the values, the texts of two NaNs are equal.
+        if repr(sent) != repr(read) and sent != read:
+            raise DataMismatch(
+                f"{path} would arrive with another value, because the worker validates it again; "
+                "convert it before you create the object"
+            )
 
 
 def _check_items(sent: Any, read: Any, path: str) -> None:
