@@ -140,6 +140,21 @@ class PendingTest(PendingCase):
             self.expect(state, result)
             self.assertEqual("despite" in self.log.warning.call_args.args[0], state == "ready")
 
+    def test_a_task_of_another_databases_commit_survives_a_rollback(self) -> None:
+        # It was cancelled, so the change in "lite" had no task.
+        results = []
+
+        def undone() -> None:
+            with rolled_back("lite"):
+                results.append(echo.enqueue())
+
+        with rolled_back(), atomic("lite"):
+            transaction.on_commit(lambda: results.append(echo.enqueue()), using="lite")
+        with atomic("lite"):
+            transaction.on_commit(undone, using="lite")
+        self.expect("ready", results[0])
+        self.expect("cancelled", results[1])
+
     def test_without_autocommit(self) -> None:
         with atomic("manual"):
             result = echo.enqueue()

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import inspect
 import time
-from typing import TypeVar
+import traceback
+from typing import Any, TypeVar
 
 from django.db import connections
 
@@ -41,6 +43,7 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
     if atomic := list(filter(is_atomic, used)):
         if job := _add_pending(settings, queue, body, options):
             task = PendingTask(job, message.path, queue, len(atomic))
+            task.is_committed = len(used) > len(atomic) and _follows_other_commit(atomic)
             for connection in atomic:
                 watch(connection, message.result_id(job.id), task)
                 note_write(connection)
@@ -50,6 +53,15 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
         # Such a program need not commit again, and a pending job would then be lost.
         warn("enqueue_outside_transaction", queue, "A task waits for a commit only in atomic().")
     return settings.client.enqueue(queue, body, **options)
+
+
+def _follows_other_commit(atomic: list[Any]) -> bool:
+    """Whether an on_commit callback of a database outside `atomic` is running."""
+    return any(
+        frame.f_code.co_name == "run_and_clear_commit_hooks"
+        and frame.f_locals.get("self") not in atomic
+        for frame, _ in traceback.walk_stack(inspect.currentframe())
+    )
 
 
 def _add_pending(
