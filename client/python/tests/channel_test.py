@@ -659,8 +659,20 @@ class LoopTest(StreamCase):
         self.assertEqual((self.hf.flush(), self.server.calls), (True, []))
 
     def test_a_thread_reads_for_a_loop_without_readers(self) -> None:
-        with mock.patch.object(self.loop, "add_reader", side_effect=NotImplementedError):
-            self.assertEqual(self.finish(self.start()), 2)
+        """The last two come from a stale reader, and once failed a job that was added."""
+        for error in (NotImplementedError, RuntimeError, FileNotFoundError):
+            with mock.patch.object(self.loop, "add_reader", side_effect=error):
+                self.assertEqual(self.finish(self.start()), 2)
+            self.hf.flush()
+
+    def test_a_job_is_not_repeated_once_its_request_id_may_be_forgotten(self) -> None:
+        """A process that was frozen for minutes once added such a job twice."""
+        self.server.on_message = lambda context: context.cancel() or {}
+        task = self.start()
+        self.hf._producer._trial.flight.deadline -= 10 * PATIENCE_S
+        with self.assertRaisesRegex(HoldfastError, "may still be added") as caught:
+            self.finish(task)
+        self.assertEqual((caught.exception.outcome_known, self.server.calls), (False, []))
 
 
 if __name__ == "__main__":

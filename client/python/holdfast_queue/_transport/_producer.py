@@ -344,6 +344,8 @@ class Producer:
                 job.trial = self._send_with_token(queue, job)
             if job.trial is not None:
                 outcome = job.trial.finish(job.trial.flight.left)
+                if outcome is None:
+                    job.trial.check_repeat()
         except BaseException as error:  # The caller must not wait forever.
             outcome = error
         if outcome is not None:

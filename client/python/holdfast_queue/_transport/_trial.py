@@ -6,13 +6,15 @@ import asyncio
 import contextlib
 import math
 import threading
+import time
 from typing import Any
 
-from .._model._errors import HoldfastError, from_status
+from .._model._errors import HoldfastError, Unavailable, from_status
 from .._model._protocol import messages
 from .._model._specs import EnqueueResult
 from ._calls import Calls, request_id_lifetime
 from ._enqueue_stream import EnqueueStream, Flight
+from ._giving_up import MAY_BE_ADDED
 from ._request_slots import RequestSlot
 
 
@@ -71,6 +73,18 @@ class Trial:
             self._calls.warnings.receive(answer.warnings)
         return outcome_of(answer.results[0])
 
+    def check_repeat(self) -> None:
+        """Raises Unavailable if the cluster may forget the request id before a repeat arrives."""
+        late = time.monotonic() - self.flight.deadline
+        if self.maybe_done and late > self.request.request_id_lifetime.seconds / 2:
+            why = f"Enqueue got no result, and then the program stood still for {late:.0f} s"
+            raise Unavailable(
+                why + MAY_BE_ADDED,
+                reason="OUTCOME_UNKNOWN",
+                code="DEADLINE_EXCEEDED",
+                retryable=True,
+            )
+
     async def read_on_loop(self) -> None:
         """Returns when the flight is over or late, after `wake`, or if the loop cannot read."""
         loop = asyncio.get_running_loop()
@@ -84,8 +98,10 @@ class Trial:
                 await self._woken
             finally:
                 loop.remove_reader(descriptor)
-        except NotImplementedError:
-            pass  # The default loop of Windows has no readers.
+        except (RuntimeError, OSError):
+            # The default loop of Windows has no readers. Others may have a stale entry for this
+            # descriptor, if its previous owner has closed it without removing its reader.
+            pass
         finally:
             timer.cancel()
             self._stream.unwatch()
