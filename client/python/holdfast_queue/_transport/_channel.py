@@ -24,6 +24,8 @@ _OPTIONS: dict[str, Any] = {
     "grpc.http2.ping_timeout_ms": 5000,  # Newer versions of gRPC use this one instead.
     "grpc.keepalive_permit_without_calls": 1,
     "grpc.http2.max_pings_without_data": 0,
+    # A worker keeps its connection for calls, even if it has needed only its socket for a while.
+    "grpc.client_idle_timeout_ms": 2**31 - 1,
     # A node that starts is found at once, also under a new address.
     "grpc.initial_reconnect_backoff_ms": 50,
     "grpc.max_reconnect_backoff_ms": 1000,

@@ -15,7 +15,6 @@ from .._model._forks import is_uwsgi_master
 _WITHOUT_TIMERS = {
     "grpc.http2.bdp_probe": 0,
     "grpc.keepalive_permit_without_calls": 0,
-    "grpc.client_idle_timeout_ms": 2**31 - 1,
 }
 _has_channels = False
 _sockets: list[int] = []  # as of the last fork

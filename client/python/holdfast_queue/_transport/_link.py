@@ -96,11 +96,8 @@ class Link:
         try:
             metadata = self.node.authorization + self._metadata
             stream = self._new_stream(first, metadata) if tries_socket else None
-            failure = self._read(stream, first, metadata, on_response)
-            is_clear = self.answered or self._closed or self._cancelled or failure._is_from_node
-            if stream is not None and not (is_clear or stream.is_unreachable):
-                log.debug("the stream to %s falls back to gRPC: %s", self.node.endpoint, failure)
-                failure = self._read(None, first, metadata, on_response)
+            failure = stream and self._read_socket(stream, first, metadata, on_response)
+            failure = failure or self._read(None, first, metadata, on_response)
         except HoldfastError as error:
             return error
         except ValueError:  # gRPC's way to say that the channel is closed
@@ -124,6 +121,26 @@ class Link:
             return None
         return SocketStream(self.node, metadata, first)
 
+    def _read_socket(
+        self, stream: SocketStream, first: Any, metadata: Any, on_response: Callable[[Any], None]
+    ) -> HoldfastError | None:
+        """None: use the channel instead."""
+        # Renewals and failures need the channel, which a limit on connections could shut out
+        # later. So the channel connects first, with a stream that has no message.
+        failure = self._read(None, None, metadata, on_response)
+        self.node.end_stream(self)
+        if failure.code == "UNKNOWN":  # Old versions of gRPC show a web page only to open streams.
+            return None
+        if failure.retryable and failure.code != "OK":
+            return failure
+        failure = self._read(stream, first, metadata, on_response)
+        is_rejected = failure._is_from_node and not failure.retryable
+        if self.answered or self._closed or self._cancelled or is_rejected:
+            return failure
+        # The channel may have the last free connection, or a better address of the same name.
+        log.debug("the stream to %s falls back to gRPC: %s", self.node.endpoint, failure)
+        return None
+
     def _read(
         self,
         stream: SocketStream | None,
@@ -131,7 +148,7 @@ class Link:
         metadata: Any,
         on_response: Callable[[Any], None],
     ) -> HoldfastError:
-        """stream: None for the channel."""
+        """stream: None for the channel. first: None to send nothing."""
         limit, has_headers = self._latency.limit(_ANSWER_S), False
         impatience = threading.Timer(limit, self.cancel)
         impatience.daemon = True
@@ -162,7 +179,7 @@ class Link:
             return from_grpc(error, self.node.endpoint)
         finally:
             impatience.cancel()
-        if self.answered:
+        if self.answered or (first is None and not self._cancelled):
             return HoldfastError("the server ended the stream", code="OK", retryable=True)
         return foreign(self.node.endpoint, "no message")
 
@@ -184,6 +201,8 @@ class Link:
 
     def _requests_to_send(self, first: Any) -> Iterator[Any]:
         """gRPC takes the next one when the last has been sent; what gathers meanwhile is one."""
+        if first is None:
+            return
         yield first
         while True:
             with self._lock:

@@ -11,6 +11,7 @@ import time
 from typing import Any, Callable
 
 from .._model._errors import from_status
+from .._model._protocol import messages
 from ._link import Link
 from ._nodes import Nodes
 from ._old_servers import new_field_in
@@ -20,6 +21,7 @@ _ACTIONS = {"Delete": "delete_jobs", "Complete": "complete_job", "AddSteps": "ad
 _LEVEL_OF_STEPS = 8  # A node that takes steps on the stream knows the fields of this level.
 _REQUEST_BYTES_MAX = 32 << 10  # A message beyond the server's limit would end the stream.
 _HINT_S = 1.0
+_VALUE = messages.Step(kind="STEP_KIND_VALUE").kind
 
 
 def is_final(result: Any) -> bool:
@@ -37,6 +39,15 @@ def may_be_done(result: Any) -> bool:
         one.HasField("error") and not from_status(one.error).outcome_known
         for one in (result, *result.results)
     )
+
+
+def _is_harmless_twice(steps: Any) -> bool:
+    """A stream has no deadline, so a paused node may execute a message whose repeat is forgotten.
+
+    Readers ignore a second copy of a value. But a child would run twice, an attempt would count
+    twice, and a reset would drop a later result.
+    """
+    return not (steps.children or steps.cancel) and all(row.kind == _VALUE for row in steps.steps)
 
 
 class LinkCalls:
@@ -60,9 +71,7 @@ class LinkCalls:
         link = self._current()
         if link is None or not link.takes_settlements or method not in _ACTIONS:
             return None
-        # Without a deadline, a paused node may execute a message whose repeat is forgotten.
-        # Readers ignore a second copy of a row, but a child would run twice.
-        if method == "AddSteps" and (request.children or not link.adds_steps):
+        if method == "AddSteps" and not (link.adds_steps and _is_harmless_twice(request)):
             return None
         level = max(link.node.level, _LEVEL_OF_STEPS if link.adds_steps else 0)
         if request.ByteSize() > _REQUEST_BYTES_MAX or new_field_in(method, request, level):
@@ -79,19 +88,22 @@ class LinkCalls:
         return leader is None or leader.endpoint == link.node.endpoint
 
     def start(
-        self, link: Link, method: str, request: Any, on_result: Callable[[Any], None]
+        self, link: Link, method: str, request: Any, on_result: Callable[[Any], None], limit: float
     ) -> Callable[[], None]:
         """Like Link.settle. Returns a function to call if no result has come within `limit`."""
         latency, began = self._nodes.writes, time.monotonic()
 
+        def took() -> float:
+            return min(time.monotonic() - began, limit)  # The process may have been frozen.
+
         def note(result: Any) -> None:
             if result is not None and not result.HasField("error"):
-                latency.responded(time.monotonic() - began)
+                latency.responded(took())
             on_result(result)
 
         def time_out() -> None:
             if link.give_up(sequence):
-                latency.timed_out(time.monotonic() - began)
+                latency.timed_out(took())
                 self._nodes.move_from(link.node, late=True)
                 on_result(None)
 
@@ -104,10 +116,11 @@ class LinkCalls:
     def exchange(self, link: Link, method: str, request: Any, patience: float) -> Any:
         """Blocks, and returns the SettlementResult, or None if it is lost."""
         results: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        time_out = self.start(link, method, request, results.put)
+        limit = self.limit(patience)
+        time_out = self.start(link, method, request, results.put, limit)
         link.flush()
         try:
-            return results.get(timeout=self.limit(patience))
+            return results.get(timeout=limit)
         except queue.Empty:
             time_out()
             return results.get()

@@ -68,12 +68,10 @@ class SocketStream:
     """Thread-safe, and no sender waits for the network. One thread iterates over the responses.
 
     outbox: the messages for the next write(). None half-closes the stream, and must be the last.
-    is_unreachable: the node has refused the connection, or has not accepted it in time.
     """
 
     def __init__(self, node: Node, metadata: tuple[tuple[str, str], ...], first: Any) -> None:
         self.outbox: deque[Any] = deque([first])
-        self.is_unreachable = False
         self.written_bytes = 0
         self._node = node
         self._pid = os.getpid()
@@ -146,7 +144,6 @@ class SocketStream:
         try:
             connection = connect(self._node.endpoint, self._node.options, _CONNECT_S)
         except (OSError, ValueError) as error:
-            self.is_unreachable = isinstance(error, (ConnectionRefusedError, socket.timeout))
             raise _StreamError(f"failed to connect to all addresses: {error}") from None
         try:
             _sockets.add(connection)
@@ -184,7 +181,6 @@ class SocketStream:
 
     def _after_silence(self, ticks: int) -> None:
         if ticks >= _CONNECT_TICKS and not self._call.is_connected:
-            self.is_unreachable = True
             raise _StreamError("failed to connect to all addresses: the handshake has timed out")
         if ticks >= _SILENT_TICKS:
             raise _StreamError("it has not responded to a ping")

@@ -151,8 +151,10 @@ class Settler:
         if (link := link_calls.link_for(method, request)) is None:
             self._on_thread(lambda: self._delete_by_call(deletion, unsure=False))
             return
-        time_out = link_calls.start(link, method, request, partial(self._on_result, deletion))
-        self._cancel_timer = self._call_later(link_calls.limit(self._attempt_timeout()), time_out)
+        limit = link_calls.limit(self._attempt_timeout())
+        on_result = partial(self._on_result, deletion)
+        time_out = link_calls.start(link, method, request, on_result, limit)
+        self._cancel_timer = self._call_later(limit, time_out)
 
     def _on_result(self, deletion: _Deletion, result: Any) -> None:
         self._cancel_timer()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import socket
 import sys
@@ -19,10 +20,11 @@ from node_case import PATIENCE_S, NodeTest, main, wait_until
 from tests.clients.cluster import Cluster
 from tests.clients.faulty_proxy import FaultyProxy
 
-from holdfast_queue import Client, Job, Worker
+from holdfast_queue import Client, Job, TemporaryNode, Worker
 from holdfast_queue._model._protocol import METHODS, messages
 from holdfast_queue._transport._h2_call import CallBroken, H2Call
 from holdfast_queue._transport._link import Link
+from holdfast_queue._transport._link_calls import LinkCalls
 from holdfast_queue._transport._socket_stream import SocketStream
 
 STREAM = "holdfast_queue._transport._socket_stream"
@@ -119,15 +121,31 @@ class WorkStreamTest(NodeTest):
         self.assertEqual(actions, ["add_steps", "complete_job"])
         self.assertEqual(self.called("AddSteps") + self.called("Complete"), [])
 
-    def test_children_large_requests_and_steps_for_old_nodes_are_calls(self) -> None:
+    def test_only_small_values_are_steps_for_the_stream_of_a_new_node(self) -> None:
+        """A node that wakes from a pause may store a stream's rows again, after later ones."""
         link = link_of(worker := self.work(print))
         link_for = worker._engines.all[0].feed.link_calls.link_for
-        steps = messages.AddStepsRequest
-        self.assertIs(link_for("AddSteps", steps()), link)
-        self.assertIsNone(link_for("AddSteps", steps(children=[{}])))
-        self.assertIsNone(link_for("AddSteps", steps(steps=[{"name": "x" * 40_000}])))
+        steps, value = messages.AddStepsRequest, {"kind": "STEP_KIND_VALUE"}
+        self.assertIs(link_for("AddSteps", steps(steps=[value])), link)
+        for request in (
+            steps(steps=[value], children=[{}]),
+            steps(steps=[value], cancel=[{}]),
+            steps(steps=[value, {"kind": "STEP_KIND_RESET"}]),
+            steps(steps=[{"kind": "STEP_KIND_ATTEMPT"}]),
+            steps(steps=[{**value, "name": "x" * 40_000}]),
+        ):
+            self.assertIsNone(link_for("AddSteps", request))
         link.adds_steps = False
-        self.assertIsNone(link_for("AddSteps", steps()))
+        self.assertIsNone(link_for("AddSteps", steps(steps=[value])))
+
+    def test_a_frozen_process_does_not_take_its_cluster_for_slow(self) -> None:
+        link, nodes = mock.Mock(), self.hf._nodes
+        link_calls = LinkCalls(nodes, lambda: link, follows_leader=True)
+        with mock.patch("holdfast_queue._transport._link_calls.time") as clock:
+            clock.monotonic.side_effect = itertools.count(0, 600)
+            link_calls.start(link, "Delete", None, lambda result: None, 1)()
+            link.settle.call_args.args[-1](messages.SettlementResult())
+        self.assertLessEqual(nodes.writes.limit(1), 3)
 
     def check_repeats(self, instead_of_result: Any) -> None:
         deliver = Link._deliver
@@ -175,12 +193,40 @@ class WorkStreamTest(NodeTest):
         for obstacle in (
             mock.patch.dict(sys.modules, {STREAM: None}),
             mock.patch(f"{STREAM}.connect", side_effect=OSError("no shared cipher")),
+            # A name's first address is silent. The worker once tried that address forever.
+            mock.patch(f"{STREAM}.connect", side_effect=socket.timeout()),
         ):
             with obstacle:
                 self.finish(worker := self.work(lambda job: None))
             self.assertFalse(link_of(worker).has_socket)
             worker.close()
         self.assertNotIn("disconnected", [event.kind for event in self.events])
+
+    def check_failure_arrives(self, producer: Client) -> None:
+        producer.enqueue(self.queue, 0)
+        self.assertEqual(wait_until(self.kinds)[0], "failed")
+
+    def test_a_worker_can_make_calls_after_its_node_has_run_out_of_connections(self) -> None:
+        """It once took jobs on its socket, but had no connection to renew or release them."""
+        node = self.stack.enter_context(TemporaryNode(flags=["--max-connections", 5]))
+        producer, self.hf = node.client(), node.client()
+        producer.call("ListQueues")
+        self.assertTrue(link_of(self.work(lambda job: 1 / 0)).has_socket)
+        retries: list[Any] = []
+        for _ in range(5):
+            other = node.client(on_event=retries.append, timeout=PATIENCE_S)
+            self.stack.callback(other.close, 0)
+            other.submit("other", 0)
+        wait_until(lambda: any("no more connections" in one.message for one in retries))
+        self.check_failure_arrives(producer)
+
+    def test_a_worker_needs_only_one_connection_of_its_token(self) -> None:
+        with Cluster(os.environ["HOLDFAST_BIN"], nodes=1, auth=True) as cluster:
+            token = cluster.create_token("worker", "work:*", "--max-connections=1")
+            admin = Client(cluster.endpoints, token=cluster.environment["HOLDFAST_TOKEN"])
+            with admin, Client(cluster.endpoints, token=token) as self.hf:
+                self.assertFalse(link_of(self.work(lambda job: 1 / 0)).has_socket)
+                self.check_failure_arrives(admin)
 
     def test_a_large_job_moves_the_stream_to_grpc(self) -> None:
         self.finish(worker := self.work(lambda job: None), bytes(300_000))
