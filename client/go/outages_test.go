@@ -141,6 +141,29 @@ func TestWorkerOutlastsForeignStatusesOfEachMethod(t *testing.T) {
 	equal(t, log.count("not as Holdfast"), 1)
 }
 
+func TestJobDoesNotPayForALeaderThatLagsInAnUpgrade(t *testing.T) {
+	f := start(t)
+	var steps, completes atomic.Int32
+	behind, _ := f.guarded(1, func(_ context.Context, method string) error {
+		if method == "AddSteps" && steps.Add(1) == 1 || method == "Complete" && completes.Add(1) == 1 {
+			return fromNode(codes.FailedPrecondition, "FEATURE_LEVEL_TOO_LOW")
+		}
+		return nil
+	})
+	f.add(0)
+	options := holdfast.WorkerOptions{MaxAttempts: 1}
+	worker := behind.work(options, func(ctx context.Context, job *intJob) error {
+		_, err := holdfast.Step(ctx, job, "s", func(context.Context) (int, error) { return 1, nil })
+		if err != nil {
+			return err
+		}
+		return job.FollowUp(ctx, "next", 1)
+	})
+	f.await(func() bool { return len(worker.Status().Outcomes) > 0 })
+	equal(t, worker.Status().Outcomes, outcomes{holdfast.Done: 1})
+	equal(t, []int32{steps.Load(), completes.Load()}, []int32{2, 2})
+}
+
 func TestConnectionWithOnlyForeignStatusesIsReplaced(t *testing.T) {
 	var first atomic.Value
 	f, _ := start(t).guarded(1, func(ctx context.Context, _ string) error {

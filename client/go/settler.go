@@ -195,6 +195,11 @@ func (s *settler) send(
 		call.responses = make(chan proto.Message, 1)
 	}
 	err := s.cluster.invoke(ctx, call)
+	// The job shows that the cluster has the level, so its leader is about to learn it.
+	if failure, failed := errors.AsType[*Error](err); failed && needsRoom(request) &&
+		failure.Reason == "FEATURE_LEVEL_TOO_LOW" && jobs[0].AllowsWaits {
+		failure.transient = true
+	}
 	if got := len(response.GetResults()); err == nil && got != len(jobs) {
 		err = wrongCount(got, len(jobs))
 	}

@@ -129,7 +129,7 @@ export async function sendComplete(
     ? tryOnStream?.({ completeJob: sending.request })
     : undefined;
   if (trying === undefined) {
-    const end = await send(service, sending, goOn);
+    const end = await send(service, job, sending, goOn);
     const isReady = sending.response?.results?.[0]?.state === JobState.READY;
     return end === 'done' && verdict.kind === 'done' && isReady ? 'replay' : end;
   }
@@ -137,7 +137,7 @@ export async function sendComplete(
   if (typeof tried === 'number') return 'done';
   if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
   // The call meets any other error again. It finds no lease if the first try was executed.
-  const end = await send(service, sending, goOn);
+  const end = await send(service, job, sending, goOn);
   const perhapsDone = tried === 'unanswered' || !tried.outcomeKnown;
   return end === 'lost' && perhapsDone ? 'done' : end;
 }
@@ -192,17 +192,17 @@ export async function sendSteps(
     const request = { lease, steps, children, cancel };
     const sending: Sending = { method: 'addSteps', subject: 'steps', request };
     // With the same id, the call gets the stream's outcome, or meets its error again.
-    const end = await repeat(service, sending, slot, requestId, goOn);
+    const end = await repeat(service, job, sending, slot, requestId, goOn);
     return { end, stepCount: sending.response?.stepCount ?? 0 };
   } finally {
     slot.free();
   }
 }
 
-async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {
+async function send(service: Service, job: Job, sending: Sending, goOn: GoOn): Promise<End> {
   const slot = RequestSlot.take();
   try {
-    return await repeat(service, sending, slot, slot.nextId(), goOn);
+    return await repeat(service, job, sending, slot, slot.nextId(), goOn);
   } finally {
     slot.free();
   }
@@ -210,6 +210,7 @@ async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End
 
 async function repeat(
   service: Service,
+  job: Job,
   sending: Sending,
   slot: RequestSlot,
   requestId: string,
@@ -224,7 +225,9 @@ async function repeat(
     const deletes = sending.subject === 'follow-ups';
     if (perhapsDone && deletes && error.reason === 'JOB_NOT_FOUND') return 'done';
     if (LEASE_ENDED.includes(error.reason) || error.reason === 'CLIENT_CLOSED') return 'lost';
-    if (!error.retryable) return afterRefusal(error, sending);
+    // The job shows that the cluster has the level, so its leader is about to learn it.
+    const lags = error.reason === 'FEATURE_LEVEL_TOO_LOW' && job.keeper?.state().allowsWaits;
+    if (!error.retryable && !lags) return afterRefusal(error, sending);
     perhapsDone ||= !error.outcomeKnown;
     // The cluster remembers this answer for the request id.
     if (error instanceof QueueFull) requestId = slot.nextId();

@@ -3,6 +3,7 @@ package io.holdfast;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.grpc.Status;
 import io.holdfast.v1.WorkResponse;
 import java.io.IOException;
 import java.util.List;
@@ -60,6 +61,21 @@ class OldLevelTest extends WithWorkflow {
       kick(root);
     });
     assertEquals(List.of(), ran);
+  }
+
+  @Test
+  void jobFromLevel8DoesNotPayForALeaderThatLags() {
+    proxy.rewrite = response -> response;
+    Status lag = FaultyProxy.ofNode(Status.FAILED_PRECONDITION, "FEATURE_LEVEL_TOO_LOW");
+    proxy.fault = (method, number) ->
+        number == 1 && List.of("AddSteps", "Complete").contains(method) ? lag : null;
+    drain(job -> {
+      job.step("card", Boolean.class, () -> ran.add("card"));
+      return upper(job, "wallet").result();
+    });
+    assertEquals("WALLET", result());
+    assertEquals(List.of("card", "wallet"), ran);
+    assertEquals(2, proxy.calls("AddSteps"));
   }
 
   @Test
