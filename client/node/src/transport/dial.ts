@@ -1,32 +1,42 @@
-// Opens HTTP/2 sessions to a node. It ignores proxies that the environment names.
+// Opens HTTP/2 sessions to a node, also for the renewal thread. It ignores proxies that the
+// environment names.
 
 import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { type Socket, connect as connectPlainly, isIP } from 'node:net';
-import { type ConnectionOptions, connect as connectSecurely, createSecureContext } from 'node:tls';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  connect as connectSecurely,
+  createSecureContext,
+} from 'node:tls';
 import { clearTimeout, nextTick, setImmediate, setTimeout } from '../model/real_time';
 import type { Credentials } from './credentials';
 import type { Endpoint } from './endpoints';
-import { expectName } from './server_name';
 
 export interface Link {
   socket: Socket;
   session: ClientHttp2Session;
 }
 
+type Trust = Pick<Credentials, 'tls'>;
+
 /** RFC 8305 recommends this head start for each address. */
 const NEXT_ADDRESS_MS = 250;
 /** Node's default of 10 would reset streams while large requests wait. The callers bound those. */
 const SESSION_MEGABYTES_MAX = 1 << 20;
 
-function tlsOptions(endpoint: Endpoint, { tls }: Credentials): ConnectionOptions {
+function tlsOptions(endpoint: Endpoint, { tls }: Trust): ConnectionOptions {
   const { GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: roots, GRPC_SSL_CIPHER_SUITES: ciphers } = process.env;
+  const name = tls?.serverName ?? endpoint.host;
   return {
     ...tls,
     ca: tls?.ca ?? (roots ? readFileSync(roots) : undefined),
     ciphers,
-    ...expectName(tls?.serverName ?? endpoint.host),
+    // TLS forbids sending an address as the name. The certificate is still checked against it.
+    servername: isIP(name) ? 'holdfast.invalid' : name,
+    checkServerIdentity: (_sent, certificate) => checkServerIdentity(name, certificate),
     // Overrides NODE_TLS_REJECT_UNAUTHORIZED.
     rejectUnauthorized: true,
     ALPNProtocols: ['h2'],
@@ -34,7 +44,7 @@ function tlsOptions(endpoint: Endpoint, { tls }: Credentials): ConnectionOptions
 }
 
 /** Returns what connects to one of the endpoint's hosts. Throws if the TLS settings are unusable. */
-export function connector(endpoint: Endpoint, credentials: Credentials): (host: string) => Link {
+export function connector(endpoint: Endpoint, credentials: Trust): (host: string) => Link {
   const tls = credentials.tls && tlsOptions(endpoint, credentials);
   const secure = tls && { ...tls, secureContext: createSecureContext(tls) };
   return (host) => {

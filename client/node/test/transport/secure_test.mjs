@@ -91,6 +91,21 @@ test("the stream for enqueues trusts gRPC's default roots, as the channel does",
   assert.equal(node.enqueues.hasWindow, true);
 });
 
+test("the renewal thread trusts gRPC's default roots too", async (t) => {
+  t.after(() => delete process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH);
+  process.env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH = join(folder, 'ca.pem');
+  const hf = new Client(cluster.endpoints, { tls: { ...tls, ca: undefined } });
+  t.after(() => hf.close());
+  const id = await hf.enqueue('roots', 0, { lease: '1h' });
+  // That thread sends the progress, as a renewal.
+  const hasProgress = async () => (await hf.getJob(id)).progress !== undefined;
+  const worker = new Worker(hf, 'roots', async (job) => {
+    job.progress(0.5);
+    await until(hasProgress);
+  });
+  await until(() => worker.status().counts.done === 1);
+});
+
 test('a worker outlives its token if it can get another', async (t) => {
   const root = holdfast('token', 'create', 'root', '--allow=admin');
   process.env.HOLDFAST_TOKEN = root.trim();

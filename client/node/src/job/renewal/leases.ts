@@ -5,7 +5,7 @@
 
 import { Worker as Thread } from 'node:worker_threads';
 import type { Credentials } from '../../transport/credentials';
-import { type Endpoint, toText } from '../../transport/endpoints';
+import type { Endpoint } from '../../transport/endpoints';
 import { RENEWAL_THREAD } from '../../generated/renewal_thread_source';
 import { type HeldLease, LeaseTable, SLOTS_MAX } from './lease_table';
 import type { Relayed } from '../progress';
@@ -106,14 +106,12 @@ export class Leases {
   }
 
   private async startThread(): Promise<void> {
-    const { tls } = this.credentials;
-    const scheme = tls === undefined ? 'http' : 'https';
     const workerData: ThreadData = {
       memory: this.table.memory,
       owners: this.owners,
       pending: this.pending,
-      origins: this.endpoints.map((endpoint) => `${scheme}://${toText(endpoint)}`),
-      tls,
+      endpoints: this.endpoints,
+      tls: this.credentials.tls,
       authorization: await this.credentials.authorization().catch(() => undefined),
     };
     if (this.closed) return;

@@ -4,25 +4,24 @@ import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
   type IncomingHttpHeaders,
-  type SecureClientSessionOptions,
-  connect,
   constants,
 } from 'node:http2';
+import { connector, destroy, onLoss } from '../../transport/dial';
+import { type Endpoint, toText } from '../../transport/endpoints';
 import { Patience } from '../../transport/patience';
 import type { ThreadData } from './renewal_messages';
-import { expectName } from '../../transport/server_name';
 import { clearTimeout, performance, setTimeout } from '../../model/real_time';
 
 const IDLE_MS = 30_000;
 const DEADLINE_MS = 10_000;
 const RESPONSE_BYTES_MAX = 4 << 20;
 
-/** Nodes have the numbers of their origins, which wrap around. */
+/** Nodes have the numbers of their endpoints, which wrap around. */
 export class RenewalCalls {
   /** Learns only from responses, because a renewal stays open while the next node is tried. */
   readonly patience = new Patience();
   authorization: string | undefined;
-  private readonly sessions = new Map<string, ClientHttp2Session>();
+  private readonly sessions = new Map<Endpoint, ClientHttp2Session>();
 
   constructor(private readonly data: ThreadData) {
     this.authorization = data.authorization;
@@ -32,6 +31,7 @@ export class RenewalCalls {
     const { authorization } = this;
     return this.sessionOf(node).request({
       ':method': 'POST',
+      ':authority': toText(this.endpointOf(node)),
       ':path': `/holdfast.v1.Holdfast/${method}`,
       'content-type': 'application/grpc',
       te: 'trailers',
@@ -70,24 +70,23 @@ export class RenewalCalls {
     stream.end(request);
   }
 
+  private endpointOf(node: number): Endpoint {
+    const { endpoints } = this.data;
+    return endpoints[node % endpoints.length] as Endpoint;
+  }
+
   private sessionOf(node: number): ClientHttp2Session {
-    const { origins, tls } = this.data;
-    const origin = origins[node % origins.length] ?? '';
-    const old = this.sessions.get(origin);
+    const endpoint = this.endpointOf(node);
+    const old = this.sessions.get(endpoint);
     if (old !== undefined && !old.closed && !old.destroyed) return old;
-    const { ca, cert, key, serverName } = tls ?? {};
-    const session = connect(origin, {
-      // All addresses of a name are tried, not only the first.
-      autoSelectFamily: true,
-      ca: ca && Buffer.from(ca),
-      cert: cert && Buffer.from(cert),
-      key: key && Buffer.from(key),
-      ...(serverName && expectName(serverName)),
-    } as SecureClientSessionOptions);
+    const { tls } = this.data;
+    // A Buffer arrives in a thread as a plain Uint8Array.
+    const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map((pem) => pem && Buffer.from(pem));
+    const link = connector(endpoint, { tls: tls && { ...tls, ca, cert, key } })(endpoint.host);
     // Its requests report what went wrong.
-    session.on('error', () => session.destroy());
-    session.setTimeout(IDLE_MS, () => session.destroy());
-    this.sessions.set(origin, session);
-    return session;
+    onLoss(link, () => destroy(link));
+    link.session.setTimeout(IDLE_MS, () => destroy(link));
+    this.sessions.set(endpoint, link.session);
+    return link.session;
   }
 }

@@ -1,5 +1,6 @@
 // What the main thread and the renewal thread say to each other.
 
+import type { Endpoint } from '../../transport/endpoints';
 import type { HeldLease } from './lease_table';
 import type { Relayed } from '../progress';
 
@@ -36,8 +37,7 @@ export interface ThreadData {
   memory: SharedArrayBuffer;
   owners: Map<number, Owner>;
   pending: Map<bigint, PendingUpdate>;
-  /** Origins, such as http://10.0.0.1:7400. */
-  origins: string[];
+  endpoints: readonly Endpoint[];
   tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array; serverName?: string } | undefined;
   authorization: string | undefined;
 }

@@ -65,7 +65,7 @@ const calls = new RenewalCalls(data);
 const pending = new PendingRenewals(calls);
 /** By owner. They last until the main thread gives a newer heartbeat. */
 const reports = new Map<number, { report: StuckReport; heartbeat: bigint }>();
-let at = Math.floor(Math.random() * data.origins.length);
+let at = Math.floor(Math.random() * data.endpoints.length);
 /** When to kill the process, unless the main thread gives a newer heartbeat. */
 let doom: { at: bigint; heartbeat: bigint } | undefined;
 
@@ -113,7 +113,7 @@ function renew(leases: Known[]): void {
   const timer = setTimeout(moveOn, Number(patience / 1_000n));
   function moveOn(): void {
     clearTimeout(timer);
-    if (at === mine) at = (at + 1) % data.origins.length;
+    if (at === mine) at = (at + 1) % data.endpoints.length;
   }
   calls.call(mine, 'Touch', touchRequest(leases), (response) => {
     if (response === undefined) {
@@ -135,7 +135,7 @@ function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promi
     const timer = setTimeout(done, calls.patience.limitMs(Number(ATTEMPT_MICROS_MAX / 1_000n)));
     function done(response?: Buffer): void {
       clearTimeout(timer);
-      if (response === undefined && at === mine) at = (at + 1) % data.origins.length;
+      if (response === undefined && at === mine) at = (at + 1) % data.endpoints.length;
       const code = response ? (codesOf(response)[0] ?? 2n) : 2n;
       resolve([0n, CANCEL_REQUESTED, NOT_FOUND, FAILED_PRECONDITION].includes(code));
     }
@@ -154,7 +154,7 @@ function relay({ slot, stamp }: HeldLease, relayed: Relayed): void {
 /** Tries each node once. If none answers, the lease expires by itself. */
 function release(request: Buffer, tries = 0): void {
   calls.call(at + tries, 'Release', request, (response) => {
-    if (response === undefined && tries + 1 < data.origins.length) release(request, tries + 1);
+    if (response === undefined && tries + 1 < data.endpoints.length) release(request, tries + 1);
   });
 }
 
