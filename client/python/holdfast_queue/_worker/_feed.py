@@ -120,7 +120,8 @@ class Feed:
             if (link := self._link) is None:
                 return
             link.report(self._receiver.health())
-            if not self._stopping.is_set():
+            # stop() cancels a link whose node has not responded, which would strand a pushed job.
+            if link.answered and not self._stopping.is_set():
                 self._add_credits(link)
         link.flush()
 
@@ -174,11 +175,9 @@ class Feed:
                     return
                 self._link = link
                 self._links.add(link)
-                # An older server would spend these credits on the blocked queues.
-                link.credits = max(self._receiver.wanted(can_skip=False)[0], 0)
                 link.report(self._receiver.health())
             error = link.read(
-                {**self._subscribe, "credits": link.credits},
+                self._subscribe,
                 functools.partial(self._on_response, link),
                 tries_socket=self._tries_socket,
             )

@@ -105,6 +105,16 @@ class WorkStreamTest(NodeTest):
         self.hf.enqueue(self.queue, data)
         wait_until(lambda: worker.status().counts["done"] > done, "the job's end")
 
+    def test_a_stop_before_the_first_response_leaves_no_job_reserved(self) -> None:
+        # The subscription had credits, so its job stayed reserved until the lease expired.
+        job_id = self.hf.enqueue(self.queue, 0, lease="1h")
+        responses = self.patch("holdfast_queue._worker._feed.Feed._on_response")
+        worker = self.work(lambda job: None, on_event=None)
+        wait_until(lambda: responses.called, "a response")
+        worker.close()
+        self.assertEqual([(job.id, job.attempt) for job in self.hf.reserve(self.queue)],
+                         [(job_id, 1)])
+
     def test_a_delete_and_its_credit_share_a_message(self) -> None:
         self.finish(self.work(lambda job: None, concurrency=1, on_event=None))
         (request,) = self.sent()
