@@ -4,8 +4,7 @@
 
 Everything happens in a temporary folder, with a virtual environment of its own. By default it sees
 Debian's grpcio and protobuf. --oldest takes the oldest versions that the package declares from
-PyPI, and --newest the newest. --long runs only the conformance suite, in its long form,
-and its failovers again without the package h2.
+PyPI, and --newest the newest. --long runs only the conformance suite, in its long form.
 """
 
 import argparse
@@ -238,10 +237,6 @@ def main():
         if not options.long:
             check_package(options.holdfast, python, folder)
         library.check(options.holdfast, "python", [python, TESTS / "conformance.py"], options.long)
-        if options.long:
-            fallback = ["env", "WITHOUT_H2=1", python, TESTS / "conformance.py"]
-            library.check(options.holdfast, "python", fallback,
-                          parts=("direct", "outages", "conformance"))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,13 @@
 """The Python client's part in the conformance suite of tests/clients, which describes it.
 
 conformance.py ROLE ENDPOINTS QUEUE
+
+With ENQUEUE_FORM=async, lone jobs come from an AsyncClient. With WITHOUT_H2, streams use gRPC.
 """
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import json
@@ -17,10 +20,20 @@ from collections.abc import Iterable
 from typing import Any
 
 from conformance_endings import act_out
-from conformance_features import drive, hoard, pair, plain, say, serve
+from conformance_features import IS_ASYNC, drive, hoard, pair, plain, say, serve
 from conformance_warnings import warn
 
-from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Skip, Unavailable, Worker
+from holdfast_queue import (
+    AsyncClient,
+    Client,
+    Event,
+    FakeHoldfast,
+    Job,
+    RetryPolicy,
+    Skip,
+    Unavailable,
+    Worker,
+)
 
 TWO_ERRORS = [OSError("first"), OSError("second")]
 WORKERS = {"serve": serve, "plain": plain, "pair": pair, "endings": act_out, "hoard": hoard}
@@ -61,6 +74,16 @@ def enqueue(client: Client, queue: str, lines: Iterable[str]) -> None:
         future = client.submit(queue, data, timeout=60)
         future.add_done_callback(lambda future, n=data["n"]: added(n, future))
     client.flush(60)
+
+
+async def enqueue_async(client: AsyncClient, queue: str) -> None:
+    async def add(data: Any) -> None:
+        say("added", n=data["n"], id=str(await client.enqueue(queue, data)))
+
+    tasks = []
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        tasks.append(asyncio.create_task(add(json.loads(line))))
+    await asyncio.gather(*tasks)
 
 
 def cycle(client: Client, lines: Iterable[str]) -> None:
@@ -123,13 +146,15 @@ def connect(endpoints: str) -> Client:
 
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
-    if os.environ.get("WITHOUT_H2"):  # Then all streams fall back to gRPC.
+    if os.environ.get("WITHOUT_H2"):
         sys.modules["h2"] = None
     if role != "warn":  # Warnings must be visible with default logging.
         logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
     with connect(endpoints) as client:
         if role == "fake":
             simulate(FakeHoldfast(), queue)
+        elif role == "enqueue" and IS_ASYNC:
+            asyncio.run(enqueue_async(AsyncClient(client), queue))
         elif role == "enqueue":
             enqueue(client, queue, sys.stdin)
         elif role == "cycle":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import subprocess
@@ -12,8 +13,20 @@ from typing import Any, Callable
 
 from conformance_abilities import Abilities
 
-from holdfast_queue import Bury, Client, FollowUp, HoldfastError, Item, Job, Retry, Snooze, Worker
+from holdfast_queue import (
+    AsyncClient,
+    Bury,
+    Client,
+    FollowUp,
+    HoldfastError,
+    Item,
+    Job,
+    Retry,
+    Snooze,
+    Worker,
+)
 
+IS_ASYNC = os.environ.get("ENQUEUE_FORM") == "async"
 _output = threading.Lock()
 
 
@@ -112,7 +125,9 @@ def options_of(item: dict[str, Any]) -> dict[str, Any]:
 
 def execute(client: Client, queue: str, op: str, **command: Any) -> dict[str, Any]:
     if op == "enqueue":
-        added = client.enqueue_with_result(queue, data_of(command), **options_of(command))
+        producer = AsyncClient(client) if IS_ASYNC else client
+        added = producer.enqueue_with_result(queue, data_of(command), **options_of(command))
+        added = asyncio.run(added) if IS_ASYNC else added
         return {"id": added.id, "duplicate": added.duplicate}
     if op == "many":
         items = [Item(data_of(item), **options_of(item)) for item in command["items"]]

@@ -1,0 +1,60 @@
+"""Runs the conformance suite on the libraries' streams and on the calls that replace them.
+
+Each run uses this checkout's library, with this server or with that of a release.
+"""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Sequence
+
+from tests.clients import library
+from tests.clients.released import builds
+
+RUNS = ("streams", "calls", "old-streams", "old-calls")
+# The variables that choose each path. Node.js falls back only if its server is old or fails.
+PATHS = {
+    "python": {"streams": ["ENQUEUE_FORM=async"], "calls": ["WITHOUT_H2=1"]},
+    "node": {"streams": []},
+    "cpp": {"streams": [], "calls": ["HOLDFAST_WARNINGS=error"]},
+}
+# These parts may provoke warnings, so a library that rejects those skips them.
+WITH_WARNINGS = ("features", "abilities", "handler_endings", "endings", "warnings")
+
+
+def build(language: str, folder: pathlib.Path) -> list[object]:
+    """Returns the command of the conformance program."""
+    if language == "python":
+        return [builds.python(builds.ROOT, folder), "client/python/tests/conformance.py"]
+    if language == "node":
+        return ["node", builds.node(builds.ROOT, folder) / "conformance.mjs"]
+    builds.run("bazel", "build", "--config=clang", "//client/examples/cpp:conformance")
+    built = builds.run("bazel", "info", "--config=clang", "bazel-bin").strip()
+    return [shutil.copy(f"{built}/client/examples/cpp/conformance", folder)]
+
+
+def check_run(server: str, language: str, run: str, program: Sequence[object]) -> None:
+    if (variables := PATHS[language].get(run.removeprefix("old-"))) is None:
+        return
+    left_out = {"warnings"} if run.startswith("old-") else set()  # 0.3.0 sends none.
+    if "HOLDFAST_WARNINGS=error" in variables:
+        left_out.update(WITH_WARNINGS)
+    print(f"=== {language}: {run}", flush=True)
+    library.check(server, language, ["env", *variables, *map(str, program)], long=True,
+                  parts=[part for part in library.PARTS if part not in left_out])
+
+
+def check(holdfast: str, commit: str, languages: Sequence[str], runs: Sequence[str]) -> None:
+    """Builds the server of `commit` if it needs one, unless HOLDFAST_RELEASED names it."""
+    os.chdir(builds.ROOT)
+    with tempfile.TemporaryDirectory(prefix="holdfast-fallbacks-") as folder:
+        old = os.environ.get("HOLDFAST_RELEASED", "")
+        if not old and any(run.startswith("old-") for run in runs):
+            command = ["tools/build/old_binary", commit, folder]
+            old = subprocess.check_output(command, text=True).strip()
+        for language in languages:
+            program = build(language, pathlib.Path(tempfile.mkdtemp(dir=folder)))
+            for run in runs:
+                check_run(old if run.startswith("old-") else holdfast, language, run, program)
