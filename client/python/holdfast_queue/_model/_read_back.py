@@ -73,13 +73,14 @@ def _check_values(sent: Any, read: Any, path: str) -> None:
         for name, part in _fields(sent).items():
             if not getattr(declared.get(name), "exclude", False):
                 _check_values(part, kept[name], f"{path}.{name}")
-    elif type(sent) is type(read) and isinstance(sent, (int, float, Decimal, str, bytes)):
-        # Unlike the values, the texts of two NaNs are equal.
-        if repr(sent) != repr(read) and sent != read:
-            raise DataMismatch(
-                f"{path} would arrive with another value, because the worker validates it again; "
-                "convert it before you create the object"
-            )
+        return
+    is_scalar = type(sent) is type(read) and isinstance(sent, (int, float, Decimal, str, bytes))
+    # Two NaNs differ, but their texts are equal.
+    if is_scalar and repr(sent) != repr(read) and sent != read:
+        raise DataMismatch(
+            f"{path} would arrive with another value, because the worker validates it again; "
+            "convert it before you create the object"
+        )
 
 
 def _check_items(sent: Any, read: Any, path: str) -> None:
