@@ -176,7 +176,7 @@ class Tenants(InFolder):
         results = []
         while len(results) <= len(steps):
             results += first(responses, "results")
-        self.assertIn("IDENTITY_LIMIT", str(results[:-1]))
+        self.assertIn("limited to 1 calls per second", str(results[:-1]))
         self.assertNotIn("error", str(results[-1]))
 
     def test_connections_and_waiting_workers_are_limited_and_come_back(self) -> None:
