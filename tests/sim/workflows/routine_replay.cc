@@ -195,12 +195,25 @@ class RoutineReplayer {
 
   void Restart() {
     if (!steps_.open().empty()) return Suspend({}, {});
+    if (run_.has_strays && CancelStrays()) return;
     EndRun(CompleteMode::kSuspend);
     AddStep({.kind = StepKind::kRestart, .name = "restart", .restarts = 1});
     for (const uint64_t data : steps_.unread()) {
       AddStep({.kind = StepKind::kMessage, .name = kMailName, .result = Text(absl::StrCat(data))});
     }
     if (routine_.cleanup != nullptr) AddCleanup();
+  }
+
+  // Sends the command that CatchUpAndExecute puts before a restart. False: there were no calls.
+  bool CancelStrays() {
+    for (const Statement& statement : routine_.statements) {
+      for (const Routine* const child : statement.children) {
+        if (steps_.Find(child->step) == nullptr) continue;
+        command_.mode = CompleteMode::kContinue;
+        Send(EncodeChild(JobRole::kCancel, child->queue, run_.held.job, child->step));
+      }
+    }
+    return !command_.follow_ups.empty();
   }
 
   void EndRun(CompleteMode mode) {

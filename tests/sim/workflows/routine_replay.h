@@ -22,6 +22,7 @@ struct RoutineRun {
   LogTime now = {};
   bool uses_waits = false;  // false: it suspends as 0.3.0's libraries do
   bool resends = false;     // its suspension sends the open children again
+  bool has_strays = false;  // it must cancel them before a restart
   StepFold steps = {};
 };
 

@@ -116,9 +116,9 @@ void WorkflowJudge::NoteAddressedJobs(const AppliedCommand& command) {
 void WorkflowJudge::NoteCancel(const AddressedJob& cancel, const ItemOutcome& item) {
   const Member& parent = members_.at(ParentInKey(cancel.spec.dedup_key));
   Expect(item.is_outbox_entry, "a cancel reaches its child", parent);
-  // A handler's own cancel is always awaited.
+  // A handler's own cancel is awaited, but not that of the strays before a restart.
   calls_[std::string(cancel.spec.dedup_key)].cancels[item.job] =
-      parent.is_queued() ||
+      (parent.is_queued() && cancel.spec.priority == kAwaitedCancelPriority) ||
       ((parent.is_below_cleanup || (parent.awaits_descendants && !parent.is_done)) &&
        !parent.fold.open().empty());
 }

@@ -69,7 +69,8 @@ void WorkflowWorkers::Begin(const Grant& grant, std::string_view payload, Librar
                .held = {grant.job.id, grant.job.token},
                .now = grant.job.due + (LogDuration() - kReplayLease),
                .uses_waits = uses_waits,
-               .resends = !uses_waits || grant.job.flow.resends_children != 0};
+               .resends = !uses_waits || grant.job.flow.resends_children != 0,
+               .has_strays = grant.job.kin.has_strays != 0};
   grant.job.kin.steps == 0 ? Replay(task) : ListSteps(task);
 }
 
@@ -125,6 +126,10 @@ void WorkflowWorkers::OnCompleted(Task* task, const ExecuteResult& result) {
   ++client_->stats().acknowledged;
   if (result.outcome.code != OutcomeCode::kOk || task->complete.mode != CompleteMode::kContinue) {
     return;
+  }
+  if (task->complete.steps.empty()) {
+    task->run.has_strays = false;
+    return Replay(task);
   }
   // Other rows may have come first, and only the stored row has a timer's deadline.
   const bool is_next = result.outcome.number.steps() == task->run.steps.rows() + 1;
