@@ -113,16 +113,17 @@ void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream*
 }
 
 void Settlements::Touch(const v1::Job& job, WorkStream* stream,
-                        const std::optional<v1::JobProgress>& progress) {
-  SendTouch(job.lease(), stream, progress);
+                        const std::optional<v1::JobProgress>& progress, std::string_view log) {
+  SendTouch(job.lease(), stream, progress, log);
 }
 
 void Settlements::SendTouch(const v1::Lease& lease, WorkStream* stream,
-                            const std::optional<v1::JobProgress>& progress) {
+                            const std::optional<v1::JobProgress>& progress, std::string_view log) {
   v1::Settlement touch;
   touch.set_sequence(++sequence_);
   *touch.mutable_touch_jobs()->add_leases() = lease;
   if (progress.has_value()) *touch.mutable_touch_jobs()->mutable_progress() = *progress;
+  if (!log.empty()) touch.mutable_touch_jobs()->set_log(std::string(log));
   touches_[sequence_] = {.lease = KeyOf(lease), .stream = stream, .sent = MonotonicTime::Now()};
   stream->Settle(touch);
 }

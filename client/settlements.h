@@ -21,6 +21,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/monotonic_time.h"
 #include "client/blocked_queue.h"
@@ -70,8 +71,10 @@ class Settlements {
 
   // `stream`: the one in use; nullptr: none, and SendDue sends it later.
   void Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream, Slot slot);
+  // `log`: valid UTF-8. Empty: unchanged.
   void Touch(const v1::Job& job, WorkStream* stream,
-             const std::optional<v1::JobProgress>& progress = std::nullopt);
+             const std::optional<v1::JobProgress>& progress = std::nullopt,
+             std::string_view log = {});
   // Sends what waits for longer than until `now`.
   void SendDue(MonotonicTime now, WorkStream* stream);
   // What it has not answered will be sent on another one.
@@ -121,7 +124,8 @@ class Settlements {
   };
   void Send(Open* open, WorkStream* stream);
   void SendTouch(const v1::Lease& lease, WorkStream* stream,
-                 const std::optional<v1::JobProgress>& progress = std::nullopt);
+                 const std::optional<v1::JobProgress>& progress = std::nullopt,
+                 std::string_view log = {});
   // Replaces a verdict that has follow-ups with one that has none.
   void Replace(Open* open, const Verdict& verdict);
   void RefuseFollowUps(Open* open, const absl::Status& why);

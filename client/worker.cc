@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "client/duration.h"
+#include "client/failure_reason.h"
 #include "client/hook.h"
 #include "client/job_result.h"
 #include "client/program_watch.h"
@@ -16,6 +17,9 @@ constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kStopWaitsForOutbox = absl::Seconds(10);
 constexpr absl::Duration kStopWaitsForProxy = absl::Seconds(10);
 constexpr absl::Duration kSendProgressEvery = absl::Seconds(1);
+constexpr absl::Duration kSendJobLogEvery = absl::Seconds(2);
+constexpr absl::Duration kPauseBetweenJobLogs = absl::Milliseconds(20);
+constexpr size_t kWorkItemLogBytesMax = 8192;
 constexpr uint64_t kFollowersWithoutSlotMax = 1000;
 
 }  // namespace
@@ -25,6 +29,14 @@ void WorkItem::SetProgress(std::optional<double> fraction, std::string_view text
   fraction_ = fraction;
   text_ = text.substr(0, 2048);  // MakeProgress cuts it between characters.
   ++reports_;
+}
+
+void WorkItem::SetLog(std::string_view text) const {
+  if (text.size() > kWorkItemLogBytesMax) text.remove_prefix(text.size() - kWorkItemLogBytesMax);
+  const absl::MutexLock lock(&mutex_);
+  if (text == log_) return;
+  log_ = text;
+  ++log_version_;
 }
 
 Worker::Worker(Client* client, Options options, Handler handler)
@@ -208,6 +220,7 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
   } else if (what == Result::kNotNow) {
     held->second.touch_at = std::min(held->second.touch_at, now + kWorkerRetryPause);
     held->second.reports_sent = 0;
+    held->second.log_version_sent = 0;
   }
 }
 
@@ -262,17 +275,41 @@ std::optional<v1::JobProgress> Worker::TakeProgress(MonotonicTime now, Held* hel
   return MakeProgress(item.fraction_, item.text_);
 }
 
+MonotonicTime Worker::LogDue(const Held& held) {
+  if (held.item->log_version_.load() == held.log_version_sent || held.touching) {
+    return MonotonicTime::InfiniteFuture();
+  }
+  return std::max(held.started, held.log_sent_at) + kSendJobLogEvery;
+}
+
+void Worker::Touch(MonotonicTime now, const std::optional<v1::JobProgress>& progress,
+                   std::string_view log, Held* held) {
+  const v1::Job& job = held->item->job();
+  settlements_.Touch(job, stream(), progress, log);
+  held->touch_at = now + FromProto(job.lease_duration()) / 3;
+  if (!std::exchange(held->touching, true)) held->touching_since = now;
+}
+
+void Worker::SendLog(MonotonicTime now, Held* held) {
+  const WorkItem& item = *held->item;
+  std::string log;
+  {
+    const absl::MutexLock lock(&item.mutex_);
+    held->log_version_sent = item.log_version_.load();
+    // Each invalid byte grows to three. The server cuts the start, whereas a limit cuts the end.
+    log = ReportText(item.log_, 3 * kWorkItemLogBytesMax);
+  }
+  held->log_sent_at = now;
+  next_log_ = now + kPauseBetweenJobLogs;
+  Touch(now, TakeProgress(now, held), log, held);
+}
+
 bool Worker::TouchIfDue(MonotonicTime now, Held* held) {
   const std::optional<v1::JobProgress> progress = TakeProgress(now, held);
   const bool is_due = held->touch_at <= now || progress.has_value();
   if (!is_due && !held->touching) return true;
-  const v1::Job& job = held->item->job();
-  const absl::Duration interval = FromProto(job.lease_duration()) / 3;
-  if (is_due) {
-    settlements_.Touch(job, stream(), progress);
-    held->touch_at = now + interval;
-    if (!std::exchange(held->touching, true)) held->touching_since = now;
-  }
+  if (is_due) Touch(now, progress, {}, held);
+  const absl::Duration interval = FromProto(held->item->job().lease_duration()) / 3;
   return now - held->touching_since < client_->latency_.Limit(interval);
 }
 
@@ -280,12 +317,22 @@ MonotonicTime Worker::TouchLeases(MonotonicTime now) {
   MonotonicTime next = MonotonicTime::InfiniteFuture();
   if (stream() == nullptr) return next;
   absl::Duration overdue;
+  Held* first_log = nullptr;
+  MonotonicTime log_due = MonotonicTime::InfiniteFuture();
   for (auto* jobs : {&running_, &unstarted_}) {
     for (auto& [lease, held] : *jobs) {
       if (held.item->cancelled_.load() && !held.item->timed_out()) continue;
       if (!TouchIfDue(now, &held)) overdue = std::max(overdue, now - held.touching_since);
       next = std::min(next, held.touch_at);
+      if (const MonotonicTime due = LogDue(held); due < log_due) {
+        first_log = &held;
+        log_due = due;
+      }
     }
+  }
+  if (first_log != nullptr) {
+    if (std::max(log_due, next_log_) <= now) SendLog(now, first_log);
+    next = std::min(next, std::max(log_due, next_log_));
   }
   if (overdue > absl::ZeroDuration()) SuspectLink(now, overdue);
   return next;

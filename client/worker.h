@@ -84,6 +84,10 @@ class WorkItem {
   // Reports how far the job is, from 0 to 1. It does not block, and may be called often and from
   // any thread: the worker sends the latest progress, at most once a second.
   void SetProgress(std::optional<double> fraction, std::string_view text = {}) const;
+  // Replaces the log that Peek shows while the job runs. The last 8 KiB of `text` count. It does
+  // not block, and may be called often and from any thread: the worker sends a changed log at most
+  // every two seconds, and none in the job's first two. It sends at most 50 logs a second.
+  void SetLog(std::string_view text) const;
 
  private:
   friend class Worker;
@@ -93,6 +97,8 @@ class WorkItem {
   mutable std::optional<double> fraction_ ABSL_GUARDED_BY(mutex_);
   mutable std::string text_ ABSL_GUARDED_BY(mutex_);
   mutable std::atomic<uint64_t> reports_{0};  // calls of SetProgress
+  mutable std::string log_ ABSL_GUARDED_BY(mutex_);
+  mutable std::atomic<uint64_t> log_version_{0};  // changes of log_
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> cancel_requested_{false};
   std::atomic<bool> timed_out_{false};
@@ -175,6 +181,8 @@ class Worker {
     uint64_t reports_sent = 0;  // WorkItem::reports_ as of the latest touch; 0 if that was lost
     MonotonicTime progress_at = {};  // the earliest time for the next progress
     MonotonicTime touching_since = {};
+    uint64_t log_version_sent = 0;  // like reports_sent, for WorkItem::log_version_
+    MonotonicTime log_sent_at = {};
   };
   // A Work stream and the node at its other end.
   struct Link {
@@ -212,9 +220,15 @@ class Worker {
   bool IsIdle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The progress that the next touch should carry, if any. It then counts as sent.
   static std::optional<v1::JobProgress> TakeProgress(MonotonicTime now, Held* held);
+  // When the job's log may be sent. InfiniteFuture: it is unchanged, or a touch is in flight.
+  static MonotonicTime LogDue(const Held& held);
+  // REQUIRES: a stream is in use.
+  void Touch(MonotonicTime now, const std::optional<v1::JobProgress>& progress,
+             std::string_view log, Held* held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SendLog(MonotonicTime now, Held* held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Touches one lease if that is due. False: the result of a touch is overdue.
   bool TouchIfDue(MonotonicTime now, Held* held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Returns when the next one is due.
+  // Also sends the log that has waited longest. Returns when the next touch is due.
   MonotonicTime TouchLeases(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Cancels the handlers that have timed out, and gives up on those that do not return.
   void EnforceTimeouts(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -300,6 +314,7 @@ class Worker {
   // Since when a stopping worker has waited only for settlements.
   MonotonicTime settling_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_log_ ABSL_GUARDED_BY(mutex_);  // the earliest time for any job's log
   // Only Run's thread uses these five.
   std::list<RunsProbe> runs_probes_;
   BlockedQueueLog blocked_log_;

@@ -97,6 +97,7 @@ void Worker::Connect(MonotonicTime now) {
       held.touch_at = now;
       held.touching = false;
       held.reports_sent = 0;
+      held.log_version_sent = 0;
     }
   }
 }

@@ -323,6 +323,34 @@ TEST(Worker, LearnsOfACancelFromATouchAndRenewsUntilTheHandlerReturns) {
   EXPECT_EQ(verdict.release_jobs().mode(), v1::RELEASE_MODE_RETURN);
 }
 
+TEST(Worker, SendsTheEndOfABlockedHandlersLogAsValidText) {
+  absl::Notification received;
+  v1::TouchRequest touch;
+  ScriptedNode node([&](Stream* stream) {
+    v1::WorkRequest request;
+    stream->Read(&request);
+    stream->Write(Push(1, 1, absl::Hours(1)));
+    while (touch.leases().empty() && stream->Read(&request)) {
+      for (const v1::Settlement& settlement : request.settlements()) {
+        touch = settlement.touch_jobs();
+        stream->Write(Done(settlement));
+      }
+    }
+    received.Notify();
+    stream->Write(Done(NextVerdict(stream)));
+    return ReadToTheEnd(stream);
+  });
+  Client client({.endpoint = node.address()});
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 1}, [&](const WorkItem& item) {
+    item.SetLog(std::string(9000, 'x') + "\xff end");
+    received.WaitForNotification();
+    return Verdict::Done();
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(touch.log(), std::string(8187, 'x') + "\xef\xbf\xbd end");
+  EXPECT_FALSE(touch.has_progress());
+}
+
 TEST(Worker, FailsAJobWhoseFollowUpsAreRefusedOrCannotBeSent) {
   std::string failures;
   ScriptedNode node([&](Stream* stream) {

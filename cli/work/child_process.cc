@@ -170,7 +170,7 @@ absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors, ChildOutput output,
-    Background background) {
+    Background background, const std::function<void(std::string_view)>& on_errors) {
   OutputPipe output_pipe;
   OutputPipe error_pipe;
   int input_ends[2];
@@ -203,6 +203,7 @@ absl::StatusOr<ChildResult> RunChild(
     poll(fds, 4, kLookEveryMs);
     output_pipe.Copy();
     error_pipe.Copy();
+    if (errors == ChildErrors::kCopy && on_errors) on_errors(error_pipe.Tail());
   };
   while (ChildStillRuns(*pid)) look(ended_fd);
   const bool traps_sigterm = HasSigtermIn(*pid, "SigCgt");

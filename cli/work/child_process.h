@@ -51,6 +51,8 @@ inline constexpr size_t kChildErrorBytesMax = 8000;
 // does not reach it. SIGINT, SIGTERM and SIGPIPE have their default actions; other signals that are
 // ignored, as by nohup, stay ignored. Asks `should_end` some ten times a second; when it says yes
 // the group gets SIGTERM, and what is left of it gets SIGKILL five seconds later.
+// With ChildErrors::kCopy, it passes the current ChildResult::errors to `on_errors` just as often,
+// changed or not. `on_errors` may be empty.
 //
 // A command that does not read its input is fine. REQUIRES: SIGPIPE is ignored and SIGCHLD is not.
 // Errors: NOT_FOUND if there is no such command or it is not executable; RESOURCE_EXHAUSTED if
@@ -59,7 +61,8 @@ absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors = ChildErrors::kInherit,
-    ChildOutput output = ChildOutput::kInherit, Background background = Background::kLeave);
+    ChildOutput output = ChildOutput::kInherit, Background background = Background::kLeave,
+    const std::function<void(std::string_view)>& on_errors = nullptr);
 
 // Starts a shell that does nothing until its peer closes `socket`. Its process group and signals
 // are set up like a command's. The caller must reap it. Errors: as RunChild.

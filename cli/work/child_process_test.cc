@@ -68,6 +68,17 @@ TEST_F(Child, IsEndedWithItsOwnChildren) {
   EXPECT_EQ(result->signal, SIGTERM);
 }
 
+TEST_F(Child, ReportsItsErrorsWhileItRuns) {
+  std::string seen;
+  const auto result = RunChild(
+      {"sh", "-c", "echo waiting >&2; exec sleep 600"}, "", {}, [&seen] { return !seen.empty(); },
+      ChildErrors::kCopy, ChildOutput::kInherit, Background::kLeave,
+      [&seen](std::string_view errors) { seen = errors; });
+  ASSERT_TRUE(result.ok());
+  EXPECT_TRUE(result->killed);
+  EXPECT_EQ(seen, "waiting\n");
+}
+
 TEST_F(Child, ThatDoesNotExistIsNotFound) {
   const auto result = RunChild({"/nowhere/command"}, "", {}, Never);
   ASSERT_TRUE(absl::IsNotFound(result.status())) << result.status();

@@ -243,7 +243,8 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleC
       [&item] { return item.cancelled() || hurry.load(); },
       arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit,
       WantsResult(job) ? ChildOutput::kCopy : ChildOutput::kInherit,
-      arguments.wait_for_children ? Background::kAwait : Background::kLeave);
+      arguments.wait_for_children ? Background::kAwait : Background::kLeave,
+      [&item](std::string_view errors) { item.SetLog(errors); });
   if (!result.ok()) {
     std::fprintf(stderr, "holdfast work: %s\n",
                  Printable(std::string(result.status().message())).c_str());
@@ -374,7 +375,7 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
               "Exit if the server cannot be reached for this long; default 60s, but no limit while "
               "a proxy responds");
   command->add_flag("--record-stderr", arguments->record_stderr,
-                    "Keep the end of a failed command's standard error with the job");
+                    "Show the end of standard error while a job runs, and keep it if it fails");
   command->add_flag("--wait-for-children", arguments->wait_for_children,
                     "Keep a job until the processes that its command left running have ended");
   command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
