@@ -369,6 +369,8 @@ enum class Mutant : uint16_t {
   kReleaseIgnoresKey,       // a released job neither takes its key nor is a duplicate
   kKickTakesPending,        // a kick runs a job before its commit
   kReleasedJobPassesGroup,  // a released job keeps the place of its id in its group
+  // Edits.
+  kEditKeepsOldJob,  // an edit leaves two jobs
   kCount,
 };
 

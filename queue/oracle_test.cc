@@ -43,6 +43,7 @@ constexpr const char* kRareRules[] = {
     "duplicate is adopted",
     "duplicate is in another batch",
     "earlier job keeps its name",
+    "edit",
     "ended parent goes on to its own",
     "ended root is released",
     "job goes to the back",

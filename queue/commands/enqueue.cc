@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
+#include "queue/commands/edit.h"
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/history.h"
@@ -322,6 +323,7 @@ Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
       machine->tables.queues.Find(command.queue) == nullptr) {
     return Refused(OutcomeCode::kQueueNotFound);
   }
+  if (command.edits != JobId()) return ExecuteEdit(command, machine);
   if (!command.pending.none()) return EnqueueAllPending(command, machine);
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
   // It only uses up its number, so it must not bring a deleted queue back.

@@ -120,6 +120,7 @@ bool IsOrBecomesStrict(const EnqueueCommand& command, const MachineParts& machin
 
 void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
+  if (command.edits != JobId()) NeedJob(command.edits, machine, needs);
   for (const JobSpec& spec : command.jobs) {
     if (!spec.dedup_key.empty()) FindEndedKeyHolder(command.queue, spec, machine, needs);
   }

@@ -155,7 +155,10 @@ void WarnOfCancel(const DeleteJobCommand& command, const MachineParts& machine,
 
 std::vector<CommandWarning> ForeseeWarnings(const Command& command, const MachineParts& machine) {
   FoundWarnings found;
-  if (const auto* enqueue = std::get_if<EnqueueCommand>(&command.body)) {
+  const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
+  if (enqueue != nullptr && enqueue->edits != JobId()) {
+    WarnOfKickedJob(machine.FindNamedJob(enqueue->edits), machine, &found);
+  } else if (enqueue != nullptr) {
     WarnOfEnqueue(*enqueue, command.rejects, machine, &found);
   } else if (const auto* kick = std::get_if<KickCommand>(&command.body)) {
     WarnOfKick(*kick, machine, &found);

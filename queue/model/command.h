@@ -131,6 +131,7 @@ struct EnqueueCommand {
   QueueRevision revision = {};      // tested before `existence`
   // Not with a batch, and no job may be buried or have a past. The outcome's number is the token.
   PendingTerms pending = {};
+  JobId edits = {};  // not 0: see queue/commands/edit.h. Not with a batch or pending terms
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused

@@ -133,6 +133,11 @@ inline bool EndsThroughLeader(const Job& job) {
 }
 // True if it has a parent or steps, or has waited for an event.
 inline bool IsInWorkflow(const Job& job) { return !job.kin.empty() || !job.flow.empty(); }
+// True of a failed job that an enqueue may replace. A workflow's job must keep its id.
+inline bool IsEditable(const Job& job) {
+  if (job.state == JobState::kReserved || IsInWorkflow(job)) return false;
+  return job.state == JobState::kBuried || job.is_letter || job.failures > 0 || job.losses > 0;
+}
 // True of a root that keeps its unique key until its cleanup is added.
 inline bool KeepsKeyForCleanup(const Job& job) {
   return job.key_scope == DedupScope::kDone && job.flow.has_on_abort != 0 && !IsChild(job);

@@ -170,6 +170,17 @@ void BatchTable::Leave(Job* job, MemberEnd end, LogTime now) {
   job->tie = BatchTie::kPending;
 }
 
+void BatchTable::HandOver(Job* from, Job* to) {
+  to->part_of = from->part_of;
+  to->tie = from->tie;
+  if (BatchNode* const batch = Find(from->part_of.batch())) {
+    Tie(batch, *to);
+    Untie(batch, *from);
+  }
+  from->part_of = {};
+  from->tie = BatchTie::kPending;
+}
+
 void BatchTable::Close(BatchNode* batch, LogTime now) {
   Change(batch).state = BatchState::kClosed;
   Settle(batch, now);

@@ -81,13 +81,15 @@ class BatchTable {
   BatchNode* Open(BatchId id, BatchRow row);
   // Sets what `change` says about follow-ups, `keep` and strictness. REQUIRES: the batch is open.
   void Amend(BatchNode* batch, const BatchChange& change);
-  // These three change a job's batch or tie. REQUIRES: its queue does not count it meanwhile.
+  // These four change a job's batch or tie. REQUIRES: its queue does not count it meanwhile.
   // The job becomes pending, or failed if it is buried. REQUIRES: it is in no batch.
   void Add(BatchNode* batch, Job* job);
   // Counts the change, and may end the batch. If that is gone, the tie becomes kNamed.
   void Retie(Job* job, BatchTie tie, LogTime now);
   // `end` counts only if the batch waits for the job. May end the batch. The batch may be gone.
   void Leave(Job* job, MemberEnd end, LogTime now);
+  // `to` takes the place of `from`, and no count changes. REQUIRES: `to` is in no batch.
+  void HandOver(Job* from, Job* to);
   // After a change of the row's counts, call Settle, which may end the batch.
   BatchRow& Change(BatchNode* batch);
   void Settle(BatchNode* batch, LogTime now);

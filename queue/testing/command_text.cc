@@ -699,6 +699,9 @@ std::string CommandText(const Command& command) {
     identity += " pending=" + std::to_string(enqueue->pending.token.value()) +
                 " timeout=" + DurationText(enqueue->pending.timeout);
   }
+  if (enqueue != nullptr && enqueue->edits != JobId()) {
+    identity += " edits=" + std::to_string(enqueue->edits.value());
+  }
   identity += std::visit([](const auto& body) { return ConditionWords(body); }, command.body);
   if (identity.empty()) return text;
   return text + " ;" + identity;
@@ -732,6 +735,7 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   if (enqueue != nullptr && identity.Flag("existing")) enqueue->existence = Existence::kRequire;
   if (enqueue != nullptr) {
     enqueue->pending = {LeaseToken(identity.Number("pending", 0)), identity.Duration("timeout")};
+    enqueue->edits = JobId(identity.Number("edits", 0));
   }
   if (body.has_value()) std::visit([&](auto& c) { ReadConditionWords(&identity, &c); }, *body);
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;

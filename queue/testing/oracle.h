@@ -208,6 +208,9 @@ class Oracle {
   Outcome Do(const SendCommand& command);
   Outcome Do(const SettlePendingCommand& command);
 
+  // oracle_edit.cc
+  Outcome Edit(const EnqueueCommand& command);
+
   // oracle_pending.cc
   ItemOutcome AddPending(const JobSpec& spec, const PendingTerms& terms, QueueRecord* queue);
   enum class Commit : uint8_t { kCertain, kUnknown };

@@ -140,7 +140,7 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
     return Just(OutcomeCode::kQueueChanged);
   }
   if (in_series_ && command.jobs.empty() && !command.batch.has_value() &&
-      command.existence != Existence::kRequire) {
+      command.existence != Existence::kRequire && command.edits == JobId()) {
     return {};
   }
   if (!IsValidQueueName(command.queue) || command.jobs.size() > kItemsPerCommandMax) {
@@ -149,6 +149,7 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   if (command.existence == Existence::kRequire && Queue(command.queue) == nullptr) {
     return Just(OutcomeCode::kQueueNotFound);
   }
+  if (command.edits != JobId()) return Edit(command);
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch);
   QueueRecord* queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);

@@ -9,6 +9,7 @@
 #include "base/prng.h"
 #include "queue/testing/option_examples.h"
 #include "queue/testing/oracle.h"
+#include "queue/testing/random_edits.h"
 #include "queue/testing/random_history.h"
 #include "queue/testing/random_pending.h"
 #include "queue/testing/random_push.h"
@@ -139,6 +140,7 @@ class Generator {
         if (const LeaseRef next = DrawLease(); next.job != JobId()) push->next = next;
       }
       if (has_pending_ && level8_) AddPendingTo(&body, oracle_, &prng_);
+      if (level8_) AddEditTo(&body, oracle_, &prng_);
       Emit(Wrap(std::move(body)));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
     }

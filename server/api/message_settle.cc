@@ -84,6 +84,9 @@ Violation ToCommand(const v1::TouchRequest& request, Command* out) {
   if (Violation violation = CheckSpan("lease", request.lease(), kLeaseRange, &command.lease)) {
     return violation;
   }
+  if (!request.log().empty() && request.leases_size() != 1) {
+    return MakeViolation("log", "requires exactly one lease");
+  }
   if (request.has_progress()) {
     if (Violation violation = CheckProgress(request.progress(), &command.progress.emplace())) {
       return violation;

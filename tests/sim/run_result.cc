@@ -77,6 +77,7 @@ constexpr Column kColumns[] = {
     {"records turned on by a repeat", &RunStats::records_turned_on},
     {"late results", &RunStats::late_results},
     {"longest delays reached", &RunStats::longest_delays},
+    {"edits", &RunStats::edits},
     {"waits answered", &RunStats::answered_waits},
     {"waits ended by progress", &RunStats::progress_waits},
     {"waits that outlasted an election", &RunStats::waits_over_elections},

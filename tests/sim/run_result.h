@@ -78,6 +78,7 @@ struct RunStats {
   uint64_t records_turned_on = 0;
   uint64_t late_results = 0;
   uint64_t longest_delays = 0;
+  uint64_t edits = 0;
   uint64_t answered_waits = 0;
   uint64_t progress_waits = 0;
   uint64_t waits_over_elections = 0;

@@ -76,7 +76,7 @@ void ExpectHistory(const RunStats& stats) {
     EXPECT_GT(common, stats.runs);
   }
   for (const uint64_t rare : {stats.records_turned_on, stats.late_results, stats.longest_delays,
-                              stats.progress_waits, stats.snapshots}) {
+                              stats.edits, stats.progress_waits, stats.snapshots}) {
     EXPECT_GT(rare, 0u);
   }
 }

@@ -509,8 +509,9 @@ bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
 }
 
 // --- Enqueue.
-// It is no level, and no batch change begins with it.
+// They are no levels, and no batch change begins with them.
 constexpr uint8_t kPendingTermsMark = 128;
+constexpr uint8_t kEditMark = 129;
 
 bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
                  absl::InlinedVector<std::string_view, 1>* payloads) {
@@ -529,10 +530,12 @@ bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
   }
   if (in->remaining() == 0) return true;
   uint8_t mark = 0;
-  if (ByteReader ahead = *in; !ahead.Fixed8(&mark) || mark != kPendingTermsMark) {
+  if (ByteReader ahead = *in; !ahead.Fixed8(&mark) || mark < kPendingTermsMark) {
     return ReadBatchChange(in, &body->batch.emplace());
   }
-  return in->Fixed8(&mark) && Read(in, &body->pending.token) && Read(in, &body->pending.timeout) &&
+  if (!in->Fixed8(&mark) || mark > kEditMark) return false;
+  if (mark == kEditMark) return Read(in, &body->edits) && body->edits != JobId();
+  return Read(in, &body->pending.token) && Read(in, &body->pending.timeout) &&
          !body->pending.none();
 }
 
@@ -661,7 +664,7 @@ void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, u
 }
 
 void EnqueueEncoder::SetBatch(const BatchChange& batch) {
-  CHECK(pending_.none());
+  CHECK(pending_.none() && edits_ == JobId());
   Needs(batch.strict ? kLevelOfBatchTies : kLevelOfOutbox);
   has_follow_up_ = batch.has_follow_up();
   if (BatchHasNamingKey(batch)) Needs(kLevelOfNamingKeys);
@@ -694,6 +697,9 @@ std::string EnqueueEncoder::Finish() && {
   if (!pending_.none()) {
     PutFixed8(&bytes_, kPendingTermsMark);
     field_codec::PutEach(&bytes_, pending_.token, pending_.timeout);
+  } else if (edits_ != JobId()) {
+    PutFixed8(&bytes_, kEditMark);
+    Put(&bytes_, edits_);
   }
   PutTail(&bytes_, level_, rejects_);
   return std::move(bytes_);
@@ -708,6 +714,7 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
     encoder.RequireRevision(enqueue->revision);
     encoder.Reject(command.rejects);
     encoder.MakePending(enqueue->pending);
+    encoder.MakeEdit(enqueue->edits);
     if (enqueue->has_typed_payloads) encoder.NoteTypedPayload();
     for (size_t i = 0; i < payloads.size(); ++i) {
       const JobSpec& job = enqueue->jobs[i];

@@ -117,6 +117,12 @@ class EnqueueEncoder {
     if (!terms.none()) Needs(kLevelOfPending);
   }
 
+  // See EnqueueCommand::edits. Call it at most once, and not with a batch or pending terms.
+  void MakeEdit(JobId job) {
+    edits_ = job;
+    if (job != JobId()) Needs(kLevelOfEdits);
+  }
+
   // See Command::rejects. Call it at most once, at any time.
   void Reject(Rejections rejects) {
     rejects_ = rejects;
@@ -148,6 +154,7 @@ class EnqueueEncoder {
   bool has_follow_up_ = false;
   Rejections rejects_;
   PendingTerms pending_;
+  JobId edits_;
 };
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.

@@ -26,6 +26,7 @@ FeatureLevel LevelOfBody(const EnqueueCommand& body) {
   if (body.batch.has_value() && BatchHasNamingKey(*body.batch)) level = kLevelOfNamingKeys;
   if (body.existence == Existence::kRequire) level = std::max(level, kLevelOfConditions);
   if (!body.pending.none()) level = std::max(level, kLevelOfPending);
+  if (body.edits != JobId()) level = std::max(level, kLevelOfEdits);
   if (body.has_typed_payloads) level = std::max(level, kLevelOfTypedPayloads);
   if (body.revision != QueueRevision()) level = std::max(level, kLevelOfRevisions);
   for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));

@@ -157,6 +157,8 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back("command.enqueue_pending", EncodeCommand({{}, pending}));
   const SettlePendingCommand cancel = {{{JobId(35), LeaseToken(77)}}, PendingAction::kCancel};
   lines.emplace_back("command.settle_pending", EncodeCommand({{}, cancel}));
+  const EnqueueCommand edit = {.queue = "mail", .jobs = {}, .edits = JobId(35)};
+  lines.emplace_back("command.enqueue_edit", EncodeCommand({{}, edit}));
   AddGoldenWaitCommands(&lines);
   AddGoldenMessageCommands(&lines);
   return lines;

@@ -462,6 +462,8 @@ RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
     if (prng_.Chance(1, 4)) body.batch = ChangeOfBatch();
     if (!body.batch.has_value() && prng_.Chance(1, 8)) {
       body.pending = {LeaseToken(Number() | 1), Duration()};
+    } else if (!body.batch.has_value() && prng_.Chance(1, 8)) {
+      body.edits = JobId(Number());
     }
     if (prng_.Chance(1, 8)) body.existence = Existence::kRequire;
     if (prng_.Chance(1, 16)) body.revision = QueueRevision(Number());

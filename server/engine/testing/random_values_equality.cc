@@ -89,7 +89,8 @@ bool SameLists(const List& a, const List& b) {
 bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
   return a.queue == b.queue && SameLists(a.jobs, b.jobs) && a.revision == b.revision &&
          a.has_typed_payloads == b.has_typed_payloads && a.existence == b.existence &&
-         a.pending == b.pending && a.batch.has_value() == b.batch.has_value() &&
+         a.pending == b.pending && a.edits == b.edits &&
+         a.batch.has_value() == b.batch.has_value() &&
          SameFields(a.batch.value_or(BatchChange()), b.batch.value_or(BatchChange()));
 }
 bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {

@@ -20,6 +20,8 @@ class Inspector {
   struct HeldJob {
     Holder holder;
     v1::Job* message = nullptr;  // part of the call's response, with its lease
+    bool with_worker = true;
+    bool with_log = false;  // of one job at most
   };
   using Found = std::function<void(const JobListResult& page, size_t scanned)>;
 
@@ -27,7 +29,7 @@ class Inspector {
   // error.
   virtual void FindJobs(rpc::Call* call, const v1::ListJobsRequest* request, JobListQuery query,
                         Found found) = 0;
-  // Fills in the workers that the nodes know, and finishes the call.
+  // Fills in the workers and the log that the nodes know, and finishes the call.
   virtual void NameHolders(rpc::Call* call, std::vector<HeldJob> jobs) = 0;
   // Answers a ListQueues with an order or a search, and finishes the call.
   virtual void RankQueues(rpc::Call* call, const v1::ListQueuesRequest* request,

@@ -22,6 +22,7 @@
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
 #include "server/services/calls/complete_waits.h"
+#include "server/services/calls/running_logs.h"
 
 namespace holdfast {
 
@@ -90,6 +91,8 @@ class WorkerRegistry {
 
   CompleteWaits& completes() { return completes_; }
   const CompleteWaits& completes() const { return completes_; }
+  RunningLogs& logs() { return logs_; }
+  const RunningLogs& logs() const { return logs_; }
 
  private:
   friend class WorkerPresence;
@@ -98,6 +101,7 @@ class WorkerRegistry {
 
   const std::unique_ptr<Tables> tables_;
   CompleteWaits completes_;
+  RunningLogs logs_;
 };
 
 // One connection, stream or waiting reserve of a worker. Heard and Holds take no shared lock.

@@ -4,7 +4,7 @@
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
 // service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc,
-// service_pending.cc, service_workflows.cc, wait_call.cc.
+// service_edit.cc, service_pending.cc, service_workflows.cc, wait_call.cc.
 //
 // Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
 // must outlive it.
@@ -71,6 +71,7 @@ class HoldfastService final : public rpc::Service {
   void ListJobs(rpc::Call*, const v1::ListJobsRequest*, v1::ListJobsResponse*);
   void WaitForJob(rpc::Call*, const v1::WaitForJobRequest*, v1::WaitForJobResponse*);
   void RerunJob(rpc::Call*, const v1::RerunJobRequest*, v1::RerunJobResponse*);
+  void EditJob(rpc::Call*, const v1::EditJobRequest*, v1::EditJobResponse*);
   void ListGroups(rpc::Call*, const v1::ListGroupsRequest*, v1::ListGroupsResponse*);
   void UpdateGroup(rpc::Call*, const v1::UpdateGroupRequest*, v1::JobGroup*);
   void GetBatch(rpc::Call*, const v1::GetBatchRequest*, v1::Batch*);

@@ -1,5 +1,6 @@
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -44,13 +45,15 @@ void AnswerWithJobs(rpc::Call* call, const Request& request, const JobResult& re
                     JobParts parts, const CallEnvironment& environment, Add add) {
   const LogDuration shift = environment.wall_shift.Now();
   const JobDetail detail = {.parts = parts, .body_bytes_max = request.body_bytes_max()};
+  bool with_log = false;
+  if constexpr (std::is_same_v<Request, v1::PeekRequest>) with_log = request.with_log();
   std::vector<Inspector::HeldJob> held;
   for (const JobView& view : result.jobs) {
     v1::Job* const job = add();
     const absl::Status status = FillJobView(view, detail, result.now, shift, job);
     if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
-    if (request.with_worker() && view.job.state == JobState::kReserved) {
-      held.push_back({view.job.holder, job});
+    if ((request.with_worker() || with_log) && view.job.state == JobState::kReserved) {
+      held.push_back({view.job.holder, job, request.with_worker(), with_log});
     }
   }
   if (held.empty() || environment.inspector == nullptr) return call->Finish(grpc::Status::OK);

@@ -8,6 +8,7 @@
 #include "server/api/message_settle.h"
 #include "server/api/message_step.h"
 #include "server/services/calls/unary.h"
+#include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
@@ -25,9 +26,7 @@ void Settle(Engine* engine, const WallShift& wall_shift, rpc::Call* call, const 
   return ExecuteUnary(engine, call, command, static_cast<size_t>(request.leases_size()),
                       [response, shift](const ExecuteResult& result) {
                         FillLeaseResults(kKind, result, shift, response->mutable_results());
-                        if constexpr (kKind != SettleKind::kTouch) {
-                          response->set_replayed(result.outcome.replayed);
-                        }
+                        response->set_replayed(result.outcome.replayed);
                       });
 }
 
@@ -106,8 +105,18 @@ void HoldfastService::Release(rpc::Call* call, const v1::ReleaseRequest* request
 
 void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
                             v1::TouchResponse* response) {
-  return Settle<SettleKind::kTouch>(EngineOf(call), environment_.wall_shift, call, *request,
-                                    response);
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  ExecuteDone done = [call, response, leases = static_cast<size_t>(request->leases_size()),
+                      shift = environment_.wall_shift.Now()](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, leases)) return call->Finish(failure->ToGrpc());
+    FillLeaseResults(SettleKind::kTouch, result, shift, response->mutable_results());
+    call->Finish(grpc::Status::OK);
+  };
+  if (!request->log().empty() && environment_.workers != nullptr) {
+    done = environment_.workers->logs().Watch(*request, std::move(done));
+  }
+  EngineOf(call)->Execute(command, std::move(done), ClientOf(call));
 }
 
 void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,

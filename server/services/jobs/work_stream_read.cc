@@ -293,12 +293,15 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
     return;
   }
-  environment_.engine->Execute(
-      command,
-      [this, number, settling = std::move(settling)](ExecuteResult&& result) mutable {
-        Answer(number, {.settling = std::move(settling), .result = std::move(result)});
-      },
-      ClientOf(call_));
+  ExecuteDone done = [this, number,
+                      settling = std::move(settling)](ExecuteResult&& result) mutable {
+    Answer(number, {.settling = std::move(settling), .result = std::move(result)});
+  };
+  if (settlement.has_touch_jobs() && !settlement.touch_jobs().log().empty() &&
+      environment_.workers != nullptr) {
+    done = environment_.workers->logs().Watch(settlement.touch_jobs(), std::move(done));
+  }
+  environment_.engine->Execute(command, std::move(done), ClientOf(call_));
 }
 
 template <class Request>

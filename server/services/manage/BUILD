@@ -23,6 +23,7 @@ holdfast_package(
         "inspection/dead_letter_census.h",
         "inspection/node_queues.h",
         "inspection/transit_calls.h",
+        "inspection/workflow_list.h",
         "problems/suspended_groups.h",
         "tasks/copying_move.h",
         "tasks/move_calls.h",

@@ -26,6 +26,7 @@
 #include "server/services/manage/inspection/job_scan.h"
 #include "server/services/manage/inspection/node_queues.h"
 #include "server/services/manage/inspection/transit_calls.h"
+#include "server/services/manage/inspection/workflow_list.h"
 #include "server/services/manage/problems/overview.h"
 #include "server/services/manage/problems/problem_finder.h"
 #include "server/services/manage/tasks/move_calls.h"
@@ -102,6 +103,7 @@ class ManageService final : public rpc::Service, public Inspector {
     Serve("GetOverview", &ManageService::GetOverview);
     Serve("ListWorkers", &ManageService::ListWorkers);
     Serve("GroupFailures", &ManageService::GroupFailures);
+    Serve("ListWorkflows", &ManageService::ListWorkflows);
     Serve("CountJobs", &ManageService::CountJobs);
     Serve("GetDemand", &ManageService::GetDemand);
     Serve("Why", &ManageService::Why);
@@ -236,6 +238,14 @@ class ManageService final : public rpc::Service, public Inspector {
                                : letters_.WarnOfQueue(caller, request->queue(), &warnings);
       warnings.Report(response->mutable_warnings());
       return std::nullopt;
+    });
+  }
+
+  void ListWorkflows(rpc::Call* call, const manage::v1::ListWorkflowsRequest* request,
+                     manage::v1::ListWorkflowsResponse* response) {
+    if (RefusesQueue(call, request->queue())) return;
+    scan_thread_.Answer(call, [=, this] {
+      return ListRootWorkflows(&engine_, auth::CallerOf(call), *request, response);
     });
   }
 

@@ -137,6 +137,10 @@ void HistoryJudge::On(const EnqueueCommand& command) {
     }
     Life* const life = Begin(item.job, command.queue, spec, applied_->decoded.payloads[i]);
     if (command.batch.has_value()) life->batch = command.batch->name;
+    if (command.edits != JobId()) {
+      Edit(command.edits, item.job, life);
+      continue;
+    }
     if (item.replaced) Replace(spec, item.job, life);
     queue->second.last_with_key[std::string(spec.dedup_key)] = item.job;
     JudgeDelay(spec, item, *life);
@@ -149,6 +153,18 @@ void HistoryJudge::Replace(const JobSpec& spec, JobId successor, Life* life) {
   life->keep_seconds = std::max(life->keep_seconds, earlier->keep_seconds);
   if (spec.max_delay != LogDuration()) life->created = earlier->created;
   Leave(Ending::kReplaced, {.successor = successor}, earlier);
+}
+
+void HistoryJudge::Edit(JobId edited, JobId successor, Life* life) {
+  Life* const old = Named(edited);
+  if (!Expect(old != nullptr, "an edit replaces one job", *life)) return;
+  ++stats_->edits;
+  life->batch = std::exchange(old->batch, {});
+  life->is_cancelled = old->is_cancelled;
+  for (auto& [key, job] : queues_[life->queue].last_with_key) {
+    if (job == edited && HoldsKey(old->now.row)) job = successor;
+  }
+  Leave(Ending::kReplaced, {.successor = successor}, old);
 }
 
 void HistoryJudge::JudgeDelay(const JobSpec& spec, const ItemOutcome& item, const Life& life) {

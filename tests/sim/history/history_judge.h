@@ -105,6 +105,7 @@ class HistoryJudge {
   void NoteQueue(std::string_view queue);
   Life* Begin(JobId id, std::string_view queue, const JobSpec& spec, std::string_view payload);
   void Replace(const JobSpec& spec, JobId successor, Life* life);
+  void Edit(JobId edited, JobId successor, Life* life);
   void JudgeDelay(const JobSpec& spec, const ItemOutcome& item, const Life& life);
   void HandOut(const Grant& grant);
   void Finish(const LeaseRef& lease, const ResultView& result, std::string_view worker);

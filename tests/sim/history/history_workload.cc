@@ -7,6 +7,7 @@
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/queue_options.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 
@@ -34,10 +35,10 @@ HistoryWorkload::HistoryWorkload(const Parts& parts)
     AddWithKey(queue, key, random_.Below(4));
   };
   operations_ = {
-      {random_.Between(2, 5), [this] { Add(); }},    {random_.Between(1, 3), add_with_key},
-      {random_.Between(4, 10), [this] { Work(); }},  {random_.Between(1, 4), wait},
-      {random_.Between(1, 4), [this] { Poke(); }},   {random_.Between(1, 4), [this] { Read(); }},
-      {random_.Between(0, 2), [this] { Disrupt(); }}};
+      {random_.Between(2, 5), [this] { Add(); }},     {random_.Between(1, 3), add_with_key},
+      {random_.Between(4, 10), [this] { Work(); }},   {random_.Between(1, 4), wait},
+      {random_.Between(1, 4), [this] { Poke(); }},    {random_.Between(1, 4), [this] { Read(); }},
+      {random_.Between(0, 2), [this] { Disrupt(); }}, {1, [this] { Edit(); }}};
 }
 
 void HistoryWorkload::Operate() {
@@ -228,6 +229,28 @@ void HistoryWorkload::Poke() {
   Send(MoveCommand{.queue = life->queue,
                    .state = job.state,
                    .moves = {{job.id, queues_[life->queue == queues_[0] ? 1 : 0]}}});
+}
+
+// Two operators may edit the same job, and a worker or a kick may come first.
+void HistoryWorkload::Edit() {
+  const HistoryJudge::Life* life = nullptr;
+  for (int tries = 0; tries < 8 && (life == nullptr || !IsEditable(life->now.row)); ++tries) {
+    life = PickJob(HistoryJudge::Stage::kQueued);
+  }
+  if (life == nullptr) return;
+  for (uint64_t operators = random_.Between(1, 2); operators > 0; --operators) {
+    JobSpec spec = MakeSpec();
+    spec.delay = {};
+    spec.group = Keep(life->group);
+    EnqueueEncoder command(parts_.client->NewRequest(), life->queue, 0);
+    command.MakeEdit(life->now.row.id);
+    command.Add(spec, {.attributes = {},
+                       .dedup_key = {},
+                       .body = Keep(absl::StrCat("edited-", texts_.size())),
+                       .group = spec.group});
+    ++busy_;
+    parts_.client->Enqueue(life->queue, command, [this](const Outcome&) { --busy_; });
+  }
 }
 
 template <class Question>

@@ -71,6 +71,7 @@ class HistoryWorkload {
   void Handle(const Grant& grant);
   void Settle(const LeaseRef& lease);
   void Poke();
+  void Edit();
   void Read();
   template <class Question>
   void Ask(const Question& query);

@@ -105,12 +105,19 @@ void AddWorkerTrouble(const manage::v1::ListNodeWorkersResponse& answer, WorkerT
   MergeNodeWaits(answer.waits(), &trouble->waits);
 }
 
-// Without a holder, any node may have granted the lease.
+// Without a holder, any node may have granted the lease. Any node may have got a log.
 bool MayKnowAnswer(const manage::v1::ListNodeWorkersRequest& request, NodeId node) {
-  return request.has_list() ||
+  return request.has_list() || request.has_log_of() ||
          std::any_of(request.leases().begin(), request.leases().end(), [node](const auto& lease) {
            return lease.node_id() == 0 || lease.node_id() == node.value();
          });
+}
+
+void KeepNewerLog(const v1::JobLog& log, v1::Job* job) {
+  const auto time_of = [](const v1::JobLog& of) {
+    return std::pair(of.time().seconds(), of.time().nanos());
+  };
+  if (time_of(log) > time_of(job->log())) *job->mutable_log() = log;
 }
 
 }  // namespace
@@ -182,6 +189,11 @@ ClusterWorkers::Response ClusterWorkers::AnswerLocally(const Request& request) c
       if (!snapshot.is_placed())
         FillPushProblems(parts_.pushers(), *snapshot.trends, response.mutable_waits());
     }
+  }
+  if (const std::optional<RunningLogs::Log> log = parts_.workers->logs().Find(
+          JobId(request.log_of().job_id()), LeaseToken(request.log_of().token()))) {
+    response.mutable_log()->set_text(log->text);
+    FillWallTime(log->time, response.mutable_log()->mutable_time());
   }
   std::vector<WorkerRegistry::Lease> leases;
   for (const manage::v1::HeldLease& held : request.leases()) {
@@ -361,6 +373,8 @@ void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob
   thread_.Run(call, [this, call, jobs = std::move(jobs)] {
     Request question;
     for (const Inspector::HeldJob& job : jobs) {
+      if (job.with_log) *question.mutable_log_of() = job.message->lease();
+      if (!job.with_worker) continue;
       manage::v1::HeldLease* const held = question.add_leases();
       *held->mutable_lease() = job.message->lease();
       held->set_node_id(job.holder.node.value());
@@ -369,6 +383,7 @@ void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob
     }
     AskNodes(call, std::move(question), [jobs](Answers& answers) {
       for (const auto& [node, answer] : answers) {
+        if (answer.has_value() && answer->has_log()) KeepNewerLog(answer->log(), jobs[0].message);
         if (!answer.has_value() || static_cast<size_t>(answer->holders_size()) != jobs.size())
           continue;
         for (size_t i = 0; i < jobs.size(); ++i) {
