@@ -6,6 +6,7 @@ holdfast_package(
     end_to_end = [
         "//tests/api/cli:children_test",
         "//tests/api/cli:groups_test",
+        "//tests/api/cli:help_test",
         "//tests/api/cli:history_test",
         "//tests/api/cli:keys_test",
         "//tests/api/cli:overrides_test",
@@ -37,6 +38,7 @@ holdfast_package(
     folders = [
         "cluster",
         "flags",
+        "help",
         "jobs",
         "output",
         "push",
@@ -55,6 +57,16 @@ holdfast_package(
         "jobs/tree_command.h",
         "jobs/why_output.h",
         "output/history_output.h",
+    ],
+    test_deps = [
+        "//cli/apply",
+        "//cli/auth",
+        "//cli/backup",
+        "//cli/kubernetes",
+        "//cli/placement",
+        "//cli/schedule",
+        "//cli/security",
+        "//cli/support",
     ],
     unit = "cold",
     deps = [

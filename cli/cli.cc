@@ -16,6 +16,11 @@
 #include "cli/bench/bench_command.h"
 #include "cli/cluster/health_command.h"
 #include "cli/flags/context.h"
+#include "cli/help/command_names.h"
+#include "cli/help/completion_command.h"
+#include "cli/help/help_pages.h"
+#include "cli/help/own_parsers.h"
+#include "cli/help/suggestions.h"
 #include "cli/init/init_command.h"
 #include "cli/jobs/batch_commands.h"
 #include "cli/jobs/pending_commands.h"
@@ -25,10 +30,12 @@
 namespace holdfast {
 namespace {
 
-// `serve` and `bench` parse their own arguments; here they only stand in the help.
+constexpr char kProgramDescription[] = "Holdfast, a replicated job queue";
+
+// These commands run only as the first argument. Here they stand in the help.
 void AddNamesOnly(CLI::App* app, CliContext* context) {
   const auto add = [app, context](const char* name, const char* help) {
-    app->add_subcommand(name, help)->callback([context, name] {
+    return app->add_subcommand(name, help)->callback([context, name] {
       context->Misuse(absl::InvalidArgumentError(
           absl::StrCat("'", name, "' must come before its flags; see holdfast ", name, " --help")));
     });
@@ -36,6 +43,10 @@ void AddNamesOnly(CLI::App* app, CliContext* context) {
   add("serve", "Runs a node (holdfast serve --help)");
   add("beanstalkd", "Replaces beanstalkd and takes its flags (holdfast beanstalkd -h)");
   add("bench", "Measures throughput and latency under load (holdfast bench --help)");
+  add("help", "Shows the help of a command")
+      ->add_option_function<std::vector<std::string>>(
+          "command", [](const std::vector<std::string>& /*words*/) {},
+          "A command, or flags for the global flags");
 }
 
 void AddVersion(CLI::App* app, CliContext* context) {
@@ -101,27 +112,39 @@ bool IsCommand(CLI::App& app, const std::string& name) {
                      [&name](const CLI::App* command) { return command->check_name(name); });
 }
 
-// Checks the command at `name`, and the subcommands that it needs. CLI11 would not name the word.
-absl::Status CheckCommandExists(CLI::App& app, int name, int argc, const char* const* argv) {
-  if (name == argc) return absl::OkStatus();
-  if (!IsCommand(app, argv[name])) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("there is no command '", Printable(argv[name]), "'; see holdfast help"));
-  }
-  std::string path = argv[name];
-  CLI::App* parent = app.get_subcommand(path);
-  for (int at = name + 1; at < argc && parent->get_require_subcommand_min() > 0; ++at) {
+void PrintFlagSuggestion(const CLI::App& app, int argc, const char* const* argv) {
+  const std::vector<CommandNames> commands = ListCommandNames(app);
+  const std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
+  std::fputs(SuggestFlag(arguments, NamedCommand(commands, arguments).flags).c_str(), stderr);
+}
+
+// Checks the command, and the subcommands that it needs, because CLI11 would not name the word.
+// Returns false after it has reported a misuse.
+bool CheckCommandExists(CLI::App& app, int argc, const char* const* argv, CliContext* context) {
+  std::string path;  // the words so far, each followed by a space
+  CLI::App* parent = &app;
+  for (int at = CommandAt(argc, argv); at < argc && parent->get_require_subcommand_min() > 0;
+       ++at) {
     const std::string word = argv[at];
     if (word.starts_with('-')) break;
     if (!IsCommand(*parent, word)) {
-      return absl::InvalidArgumentError(absl::StrCat("there is no command '", path, " ",
-                                                     Printable(word), "'; see holdfast ", path,
-                                                     " --help"));
+      context->Misuse(absl::InvalidArgumentError(
+          absl::StrCat("there is no command '", path, Printable(word), "'; see holdfast ", path,
+                       path.empty() ? "help" : "--help")));
+      std::string parent_path = "holdfast " + path;
+      parent_path.pop_back();
+      const std::vector<CommandNames> commands = ListCommandNames(app);
+      const std::vector<std::string> before(argv + 1, argv + at);
+      // CommandAt takes a mistyped switch for a flag with a value, and so skips the command.
+      std::string hint = SuggestFlag(before, commands.front().flags);
+      if (hint.empty()) hint = SuggestCommand(commands, parent_path, word);
+      std::fputs(hint.c_str(), stderr);
+      return false;
     }
     parent = parent->get_subcommand(word);
-    absl::StrAppend(&path, " ", word);
+    absl::StrAppend(&path, word, " ");
   }
-  return absl::OkStatus();
+  return true;
 }
 
 // `holdfast work QUEUE... -- COMMAND...`: cuts the command off, which is not ours to parse.
@@ -161,53 +184,84 @@ std::vector<std::string> WordsToParse(int argc, const char* const* argv) {
   return words;
 }
 
-}  // namespace
+void AddAllCommands(CLI::App* app, CliContext* context, AddCommands add_more) {
+  app->require_subcommand(1);
+  app->fallthrough();
+  context->AddFlags(app);
+  AddNamesOnly(app, context);
+  AddEnqueueCommand(app, context);
+  AddPendingCommands(app, context);
+  AddReserveCommand(app, context);
+  AddSettleCommands(app, context);
+  AddWorkCommand(app, context);
+  AddInspectCommands(app, context);
+  AddQueueCommands(app, context);
+  AddBatchCommands(app, context);
+  AddMonitorCommands(app, context);
+  AddWhyCommand(app, context);
+  AddTransitCommands(app, context);
+  AddTaskCommands(app, context);
+  AddImportCommand(app, context);
+  AddClusterCommands(app, context);
+  AddInitCommand(app, [context](const absl::Status& status) { context->Fail(status); });
+  AddHealthCommand(app, context);
+  AddVersion(app, context);
+  AddCompletionCommand(app);
+  if (add_more != nullptr) add_more(app, context);
+  RefuseOctalNumbers(app);
+  RefuseWrongSwitchValues(app);
+}
 
-int RunCli(int argc, const char* const* argv, AddCommands add_more) {
-  if (argc > 1 && std::strcmp(argv[1], "bench") == 0) return RunBenchCommand(argc - 1, argv + 1);
-  CliContext context;
-  CLI::App app("Holdfast, a replicated job queue", "holdfast");
-  app.require_subcommand(1);
-  app.fallthrough();
-  context.AddFlags(&app);
-  AddNamesOnly(&app, &context);
-  AddEnqueueCommand(&app, &context);
-  AddPendingCommands(&app, &context);
-  AddReserveCommand(&app, &context);
-  AddSettleCommands(&app, &context);
-  AddWorkCommand(&app, &context);
-  AddInspectCommands(&app, &context);
-  AddQueueCommands(&app, &context);
-  AddBatchCommands(&app, &context);
-  AddMonitorCommands(&app, &context);
-  AddWhyCommand(&app, &context);
-  AddTransitCommands(&app, &context);
-  AddTaskCommands(&app, &context);
-  AddImportCommand(&app, &context);
-  AddClusterCommands(&app, &context);
-  AddInitCommand(&app, [&context](const absl::Status& status) { context.Fail(status); });
-  AddHealthCommand(&app, &context);
-  AddVersion(&app, &context);
-  if (add_more != nullptr) add_more(&app, &context);
-  RefuseOctalNumbers(&app);
-  RefuseWrongSwitchValues(&app);
-  const absl::Status exists = CheckCommandExists(app, CommandAt(argc, argv), argc, argv);
-  if (!exists.ok()) {
-    context.Misuse(exists);
-    return context.exit_code();
+void RemoveCommandActions(CLI::App* app) {
+  app->callback(nullptr);
+  for (CLI::App* const command : app->get_subcommands(nullptr)) RemoveCommandActions(command);
+}
+
+// CLI11 runs the command's action at the end of the parse.
+int ParseCommandLine(CLI::App& app, int argc, const char* const* argv, CliContext* context) {
+  if (argc == 3 && std::strcmp(argv[1], "flags") == 0 && std::strcmp(argv[2], "--help") == 0) {
+    std::fputs(GlobalFlagsPage(app).c_str(), stdout);
+    return kExitOk;
   }
+  if (!CheckCommandExists(app, argc, argv, context)) return context->exit_code();
   try {
-    app.parse(WordsToParse(CutCommand(argc, argv, &context), argv));
+    app.parse(WordsToParse(CutCommand(argc, argv, context), argv));
+  } catch (const CLI::CallForHelp&) {
+    std::fputs(HelpPage(app).c_str(), stdout);
+    return kExitOk;
   } catch (const CLI::ParseError& error) {
     if (RefuseKeyAsArgument(error)) return kExitUsage;
     if (app.exit(error) == 0) return kExitOk;
     if (IsUnexpectedFlag(error, "--zone")) {
       std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",
                  stderr);
+    } else {
+      PrintFlagSuggestion(app, argc, argv);
     }
     return kExitUsage;
   }
-  return context.exit_code();
+  return context->exit_code();
+}
+
+}  // namespace
+
+int RunCli(int argc, const char* const* argv, AddCommands add_more) {
+  if (argc > 1 && std::strcmp(argv[1], "bench") == 0) {
+    return FinishOwnParser("holdfast bench", {argv + 2, argv + argc},
+                           RunBenchCommand(argc - 1, argv + 1));
+  }
+  CliContext context;
+  CLI::App app(kProgramDescription, "holdfast");
+  AddAllCommands(&app, &context, add_more);
+  return ParseCommandLine(app, argc, argv, &context);
+}
+
+int ParseCliWithoutRunning(int argc, const char* const* argv, AddCommands add_more) {
+  CliContext context;
+  CLI::App app(kProgramDescription, "holdfast");
+  AddAllCommands(&app, &context, add_more);
+  RemoveCommandActions(&app);
+  return ParseCommandLine(app, argc, argv, &context);
 }
 
 }  // namespace holdfast

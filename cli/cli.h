@@ -17,6 +17,9 @@ using AddCommands = void (*)(CLI::App* app, CliContext* context);
 // Runs the command that the arguments name. Returns the process's exit code (context.h).
 int RunCli(int argc, const char* const* argv, AddCommands add_more = nullptr);
 
+// Parses the arguments as RunCli does, but runs no command. Returns 0 if the parser accepts them.
+int ParseCliWithoutRunning(int argc, const char* const* argv, AddCommands add_more);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLI_CLI_H_

@@ -16,6 +16,7 @@
 #include "cli/backup/backup_commands.h"
 #include "cli/cli.h"
 #include "cli/grpc_resolver.h"
+#include "cli/help/own_parsers.h"
 #include "cli/kubernetes/kubernetes_commands.h"
 #include "cli/output/standard_streams.h"
 #include "cli/placement/placement_commands.h"
@@ -50,10 +51,16 @@ bool TakeMutantFromEnvironment() {
   return true;
 }
 
-int RunDropIn(int argc, const char* const* argv) {
+enum class DropInName { kBeanstalkd, kHoldfast };
+
+int RunDropIn(DropInName name, int argc, const char* const* argv) {
   holdfast::ExitOnExhaustion();
   const holdfast::ParsedDropIn parsed = holdfast::ParseDropIn(argc, argv);
-  return parsed.config.has_value() ? holdfast::ServeDropIn(*parsed.config) : parsed.exit_code;
+  if (parsed.config.has_value()) return holdfast::ServeDropIn(*parsed.config);
+  // Under the name beanstalkd, the program prints only what beanstalkd would.
+  if (name == DropInName::kBeanstalkd) return parsed.exit_code;
+  return holdfast::FinishOwnParser("holdfast beanstalkd", {argv + 1, argv + argc},
+                                   parsed.exit_code);
 }
 
 bool IsNamedBeanstalkd(std::string_view program) {
@@ -85,17 +92,22 @@ void AddServerCommands(CLI::App* app, holdfast::CliContext* context) {
 }
 
 int Run(int argc, const char* const* argv) {
-  if (argc > 0 && IsNamedBeanstalkd(argv[0])) return RunDropIn(argc, argv);
-  if (argc > 1 && std::strcmp(argv[1], "beanstalkd") == 0) return RunDropIn(argc - 1, argv + 1);
+  if (argc > 0 && IsNamedBeanstalkd(argv[0])) return RunDropIn(DropInName::kBeanstalkd, argc, argv);
+  if (argc > 1 && std::strcmp(argv[1], "beanstalkd") == 0) {
+    return RunDropIn(DropInName::kHoldfast, argc - 1, argv + 1);
+  }
   if (argc > 1 && std::strcmp(argv[1], "serve") == 0) {
     holdfast::ExitOnExhaustion();
     const holdfast::ParsedServe parsed =
         holdfast::ParseServe(argc - 1, argv + 1, holdfast::CheckServeFiles);
-    return parsed.config.has_value() ? holdfast::Serve(*parsed.config) : parsed.exit_code;
+    if (parsed.config.has_value()) return holdfast::Serve(*parsed.config);
+    return holdfast::FinishOwnParser("holdfast serve", {argv + 2, argv + argc}, parsed.exit_code);
   }
   if (argc > 2 && std::strcmp(argv[1], "cluster") == 0 && std::strcmp(argv[2], "recover") == 0) {
     const holdfast::ParsedRecover parsed = holdfast::ParseRecover(argc - 2, argv + 2);
-    return parsed.config.has_value() ? holdfast::Recover(*parsed.config) : parsed.exit_code;
+    if (parsed.config.has_value()) return holdfast::Recover(*parsed.config);
+    return holdfast::FinishOwnParser("holdfast cluster recover", {argv + 3, argv + argc},
+                                     parsed.exit_code);
   }
   return holdfast::RunCli(argc, argv, AddServerCommands);
 }

@@ -190,15 +190,18 @@ TEST_F(Cli, EveryCommandIsDocumentedAndHasHelp) {
   docs << file.rdbuf();
   const std::string help = Run({"--help"}).text;
   int commands = 0;
-  const std::string listed = help.substr(help.find("Subcommands:"));
+  const std::string listed = help.substr(0, help.find("\nExamples:"));
   for (const absl::string_view line : absl::StrSplit(listed, '\n')) {
     if (line.size() < 3 || line.substr(0, 2) != "  " || line[2] == ' ') continue;
-    const std::string name(line.substr(2, line.find(' ', 2) - 2));
-    EXPECT_NE(docs.str().find("\n## holdfast " + name + "\n"), std::string::npos) << name;
-    EXPECT_EQ(Run({name, "--help"}).exit, 0) << name;
-    ++commands;
+    const std::vector<std::string> names =
+        absl::StrSplit(line.substr(2, line.find("  ", 2) - 2), ", ");
+    for (const std::string& name : names) {
+      EXPECT_NE(docs.str().find("\n## holdfast " + name + "\n"), std::string::npos) << name;
+      EXPECT_EQ(Run({name, "--help"}).exit, 0) << name;
+      ++commands;
+    }
   }
-  EXPECT_GE(commands, 17);
+  EXPECT_GE(commands, 41);
 }
 
 // What each scenario leaves behind of 300 jobs, and that it counts what it did.

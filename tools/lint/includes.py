@@ -15,8 +15,9 @@ SERVER_LAYERS = ("daemon", "frontend", "services", "auth", "cluster", "api", "en
 
 # Each folder whose subfolders have such an order.
 LAYERS = {
-    "cli": ("apply", "auth", "backup", "bench", "init", "kubernetes", "placement", "schedule",
-            "security", "support", "cluster", "queues", "work", "jobs", "push", "output", "flags"),
+    "cli": ("apply", "auth", "backup", "help", "bench", "init", "kubernetes", "placement",
+            "schedule", "security", "support", "cluster", "queues", "work", "jobs", "push",
+            "output", "flags"),
     "server": SERVER_LAYERS,
     "server/services": ("manage", "support", "placement", "backup", "jobs", "metrics", "push",
                         "schedule", "outbox", "calls", "why"),

@@ -1,4 +1,4 @@
-"""The commands and flags of a holdfast binary, read from its own help."""
+"""The commands of a holdfast binary, read from its own help."""
 
 import dataclasses
 import pathlib
@@ -9,7 +9,8 @@ from tools.packaging import elf
 
 _SUBCOMMANDS = re.compile(r"^Subcommands:\n((?:  .*\n)+)", re.MULTILINE)
 _NAME = re.compile(r"^  ([a-z][a-z-]*)", re.MULTILINE)
-_FLAG = re.compile(r"^  (?:-\w,)?(--[a-z][a-z0-9-]*)", re.MULTILINE)
+_GROUP = re.compile(r"^([A-Z][a-z ]+):\n((?:  .*\n)+)", re.MULTILINE)
+_ROW = re.compile(r"^  ([a-z-]+(?:, [a-z-]+)*)  +(.*)", re.MULTILINE)
 _DEPTH_MAX = 3
 
 
@@ -18,23 +19,35 @@ class Command:
     """One command, such as `holdfast queue set`."""
 
     name: str  # all its words
-    help: str
-    flags: list[str]
+    help: str  # that of `holdfast` itself ends with the page about the global flags
     subcommands: list[str]
 
 
-def read_commands(
-    binary: pathlib.Path, words: tuple[str, ...] = (), inherited: tuple[str, ...] = ()
-) -> Iterator[Command]:
+@dataclasses.dataclass(frozen=True)
+class OverviewRow:
+    """A line of `holdfast --help` with one or more commands."""
+
+    group: str
+    names: list[str]
+    summary: str
+
+
+def overview_rows(text: str) -> list[OverviewRow]:
+    """Takes apart the help of `holdfast` itself."""
+    return [OverviewRow(group, names.split(", "), summary)
+            for group, rows in _GROUP.findall(text.partition("\nExamples:\n")[0])
+            for names, summary in _ROW.findall(rows)]
+
+
+def read_commands(binary: pathlib.Path, words: tuple[str, ...] = ()) -> Iterator[Command]:
     """Yields a command, then all commands below it."""
-    ask = "-h" if words == ("beanstalkd",) else "--help"
-    text = elf.output(binary, *words, ask)
-    # These commands have their own parsers, which lack the global flags.
-    if words in (("serve",), ("beanstalkd",), ("bench",), ("cluster", "recover")):
-        inherited = ()
-    flags = sorted({*inherited, *_FLAG.findall(text)})
-    subcommands = _NAME.findall("".join(_SUBCOMMANDS.findall(text)))
-    yield Command(" ".join(["holdfast", *words]), text.strip(), flags, subcommands)
+    text = elf.output(binary, "help", *words)
+    if words:
+        subcommands = _NAME.findall("".join(_SUBCOMMANDS.findall(text)))
+    else:
+        subcommands = [name for row in overview_rows(text) for name in row.names]
+        text += "\n" + elf.output(binary, "help", "flags")
+    yield Command(" ".join(["holdfast", *words]), text.strip(), subcommands)
     if len(words) < _DEPTH_MAX:
         for name in subcommands:
-            yield from read_commands(binary, (*words, name), tuple(flags))
+            yield from read_commands(binary, (*words, name))

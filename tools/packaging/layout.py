@@ -9,7 +9,7 @@ import pathlib
 import time
 from typing import Any
 
-from tools.packaging import completion, elf, manual, notices, relay
+from tools.packaging import elf, manual, notices, relay
 from tools.packaging.commands import Command, read_commands
 
 ROOT = pathlib.Path(__file__).absolute().parent.parent.parent
@@ -52,6 +52,12 @@ class Programs:
         return list(read_commands(self.binary))
 
     @functools.cached_property
+    def completions(self) -> dict[str, bytes]:
+        """The completion script for each shell."""
+        return {shell: elf.output(self.binary, "completion", shell).encode()
+                for shell in ("bash", "fish", "zsh")}
+
+    @functools.cached_property
     def bill_of_materials(self) -> dict[str, Any]:
         """The server's CycloneDX document, with the relay's modules added."""
         bill: dict[str, Any] = json.loads(elf.output(self.binary, "version", "--sbom"))
@@ -78,15 +84,14 @@ def _manual_pages(programs: Programs) -> dict[str, bytes]:
 
 def install(programs: Programs, folder: pathlib.Path, prefix: pathlib.Path) -> None:
     """Writes all files into `folder`, which is at `prefix` when they are used."""
-    commands = programs.commands
     program = f'"{prefix}/bin/holdfast"'.replace("%", "%%")
     files = {
         "lib/sysusers.d/holdfast.conf": (TEMPLATES / "sysusers.conf").read_bytes(),
-        "share/bash-completion/completions/holdfast": completion.bash(commands).encode(),
+        "share/bash-completion/completions/holdfast": programs.completions["bash"],
         "share/doc/holdfast/holdfast.cdx.json":
             json.dumps(programs.bill_of_materials, indent=2).encode() + b"\n",
         f"share/doc/holdfast/{notices.NAME}": programs.notices,
-        "share/fish/vendor_completions.d/holdfast.fish": completion.fish(commands).encode(),
+        "share/fish/vendor_completions.d/holdfast.fish": programs.completions["fish"],
         "share/holdfast/holdfast.conf": (TEMPLATES / "holdfast.conf").read_bytes(),
         **_manual_pages(programs),
     }
@@ -95,7 +100,7 @@ def install(programs: Programs, folder: pathlib.Path, prefix: pathlib.Path) -> N
         files[f"lib/systemd/system/{name}"] = unit.replace("/usr/bin/holdfast", program).encode()
     # Debian's zsh searches different folders below /usr and /usr/local.
     zsh = "vendor-completions" if prefix == pathlib.Path("/usr") else "site-functions"
-    files[f"share/zsh/{zsh}/_holdfast"] = completion.zsh(commands).encode()
+    files[f"share/zsh/{zsh}/_holdfast"] = programs.completions["zsh"]
     for target, patterns in {
         "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "docs/images/*",
                                "deploy/monitoring/*.*"],

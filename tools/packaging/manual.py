@@ -15,11 +15,6 @@ Holdfast keeps every job on several machines, so a crash loses none.
 .B holdfast serve
 runs a node.
 Most other commands are clients of a running node.
-.SH EXAMPLES
-.nf
-holdfast enqueue mail hello
-holdfast work mail \-\-max\-jobs 1 \-\- xargs echo Sending
-.fi
 .SH FILES
 .TP
 .I /etc/holdfast/holdfast.conf
@@ -54,6 +49,16 @@ def _paragraphs(help_text: str) -> str:
     return text
 
 
+def _section(command: Command) -> str:
+    """A command's help. Examples keep their lines and their plain quotes, so they can be pasted."""
+    before, _, rest = command.help.partition("\nExamples:\n")
+    examples, _, after = rest.partition("\n\n")
+    lines = "".join(map(_escaped, examples.splitlines())).replace("'", r"\(aq")
+    text = f".SS {command.name}\n{_paragraphs(before)}.PP\nExamples:\n.RS\n.nf\n{lines}.fi\n.RE\n"
+    # The other commands end with a pointer to the global flags, which only the first one lists.
+    return text + (f".PP\n{_paragraphs(after)}" if command.name == "holdfast" else "")
+
+
 def relay_page(help_text: str, version: str, date: str) -> str:
     """holdfast-relay(1) in roff. `date` is YYYY-MM-DD."""
     title = f'.TH HOLDFAST-RELAY 1 {date} "Holdfast {version}"\n'
@@ -63,5 +68,4 @@ def relay_page(help_text: str, version: str, date: str) -> str:
 def page(commands: list[Command], version: str, date: str) -> str:
     """holdfast(1) in roff. `date` is YYYY-MM-DD."""
     title = f'.TH HOLDFAST 1 {date} "Holdfast {version}"\n'
-    sections = (f".SS {command.name}\n{_paragraphs(command.help)}" for command in commands)
-    return title + _INTRODUCTION + "".join(sections)
+    return title + _INTRODUCTION + "".join(map(_section, commands))

@@ -1,5 +1,8 @@
 filegroup(
     name = "files",
     srcs = glob(["*.py"]),
-    visibility = ["//tests/docs:__pkg__"],
+    visibility = [
+        "//tests/api/cli:__pkg__",
+        "//tests/docs:__pkg__",
+    ],
 )

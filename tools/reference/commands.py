@@ -1,9 +1,10 @@
 """The reference of the commands and of a node's settings, from the binary's help."""
 
+import itertools
 import re
 from collections.abc import Iterator
 
-from tools.packaging.commands import Command
+from tools.packaging.commands import Command, overview_rows
 from tools.reference import help_text
 from tools.reference.help_text import Argument
 from tools.reference.markdown import code, paragraph, prose, table
@@ -38,8 +39,16 @@ def _meaning(flag: Argument) -> str:
     return " ".join([prose(flag.description), *(note for applies, note in notes if applies)])
 
 
-def _link(command: Command) -> str:
-    return f"[`{command.name.removeprefix('holdfast ')}`](#{command.name.replace(' ', '-')})"
+def _link(name: str) -> str:
+    return f"[`{name.removeprefix('holdfast ')}`](#{name.replace(' ', '-')})"
+
+
+def _overview(root: Command) -> Iterator[str]:
+    """The groups of `holdfast --help`, each as a table."""
+    for group, rows in itertools.groupby(overview_rows(root.help), lambda row: row.group):
+        yield table((group.lower(), "what it does"),
+                    ((", ".join(_link(f"holdfast {name}") for name in row.names),
+                      prose(row.summary)) for row in rows))
 
 
 def _index(parent: Command, commands: list[Command]) -> str:
@@ -49,7 +58,7 @@ def _index(parent: Command, commands: list[Command]) -> str:
         above, _, word = command.name.rpartition(" ")
         if above == parent.name:
             about = re.findall(rf"^  {word}(?:, \S+)* +(.*)", parent.help, re.MULTILINE)[-1]
-            rows.append((_link(command), prose(re.split(r"\. | \(holdfast ", about)[0])))
+            rows.append((_link(command.name), prose(re.split(r"\. | \(holdfast ", about)[0])))
     return table(("command", "what it does"), rows)
 
 
@@ -59,7 +68,7 @@ def _body(command: Command, commands: list[Command], aliases: list[str]) -> Iter
         yield "Runs a node. The [settings reference](reference/settings.md) lists its flags."
         return
     if not parsed:
-        yield f"```text\n{command.help}\n```"
+        yield f"```text\n{help_text.split_examples(command.help)[0]}\n```"
         return
     # In a description, an indented line is part of a table, and a command is a better usage.
     lines = parsed.about.splitlines()
@@ -86,14 +95,17 @@ def command_sections(commands: list[Command]) -> str:
     """`commands` begins with `holdfast` itself, and has each command before its subcommands."""
     root, *others = commands
     aliases = {f"{parent.name} {word}": [f"{parent.name} {alias}" for alias in more.split(", ")]
-               for parent in commands
+               for parent in others
                for word, more in re.findall(r"^  ([a-z-]+), (.*?)  ", parent.help, re.MULTILINE)}
     common = ((_spelling(flag), _meaning(flag)) for flag in _parsed(root).flags)
     blocks = ["## Flags of all client commands", table(("flag", "meaning"), common),
-              "## Commands", _index(root, commands)]
+              "## Commands", *_overview(root)]
     for command in others:
         blocks.append(f"{'#' * len(command.name.split())} {command.name}")
         blocks += _body(command, commands, aliases.get(command.name, []))
+        # A command with subcommands only repeats their examples.
+        if not command.subcommands:
+            blocks.append(f"```sh\n{help_text.split_examples(command.help)[1]}\n```")
     return "\n\n".join(blocks)
 
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 import re
+import textwrap
 
 # An entry's description begins in this column, or on the next line if its heading is too long.
 _COLUMN = 30
@@ -74,6 +75,12 @@ def _arguments(text: str, title: str) -> list[Argument]:
     section = "".join(re.findall(rf"^{title}:\n((?:  .*\n)+)", text + "\n", re.MULTILINE))
     entries = re.findall(r"^  \S.*\n(?:   .*\n)*", section, re.MULTILINE)
     return [_argument(entry) for entry in entries if not entry.startswith("  -h,--help")]
+
+
+def split_examples(text: str) -> tuple[str, str]:
+    """Returns the help up to its examples, and the examples with their comments."""
+    before, _, rest = text.partition("\nExamples:\n")
+    return before.strip(), textwrap.dedent(rest.partition("\n\n")[0]).strip()
 
 
 def parse(text: str) -> Help | None:

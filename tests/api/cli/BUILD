@@ -101,3 +101,17 @@ holdfast_python_test(
     main = "history_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "help_test",
+    size = "medium",
+    srcs = [
+        "//tests/harness:python",
+        "//tools/packaging:files",
+        "//tools/reference:files",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "help_test.py",
+    tags = ["no-tsan"],
+)
