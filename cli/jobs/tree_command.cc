@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,9 +21,12 @@
 #include "base/utf8.h"
 #include "cli/flags/job_key.h"
 #include "cli/flags/values.h"
+#include "cli/jobs/edit_command.h"
+#include "cli/jobs/log_command.h"
 #include "cli/jobs/wait_command.h"
+#include "cli/jobs/workflow_timeline.h"
 #include "cli/jobs/workflow_tree.h"
-#include "cli/output/job_output.h"
+#include "cli/jobs/workflows_command.h"
 #include "queue/model/workflow.h"
 
 namespace holdfast {
@@ -29,14 +34,19 @@ namespace {
 
 constexpr uint32_t kTreeTextResultBytes = 60;
 constexpr uint32_t kTreeJsonResultBytes = 1024;
-constexpr size_t kTreeFailureBytes = 100;
 
 struct TreeArguments {
   uint64_t id = 0;
   std::optional<v1::JobKey> key;
   bool root = false;
   bool full_results = false;
+  bool timeline = false;
   WorkflowTreeOptions options;
+};
+
+struct TreeTimeline {
+  absl::Time now;
+  TimelineSpan whole;
 };
 
 const char* TreeKindWord(WorkflowNodeKind kind) {
@@ -66,7 +76,17 @@ nlohmann::json TreeResultJson(const v1::WorkResult& result) {
   return out;
 }
 
-nlohmann::json TreeNodeJson(const WorkflowNode& node) {
+void AddTreeSpanJson(const WorkflowNode& node, const TreeTimeline& timeline, nlohmann::json* out) {
+  const std::optional<TimelineSpan> span = TimelineSpanOf(node, timeline.now);
+  if (!span.has_value()) return;
+  const absl::Duration offset = std::max(span->begin - timeline.whole.begin, absl::ZeroDuration());
+  (*out)["span"] = {{"kind", TimelineSpanWord(span->kind)},
+                    {"offset_ms", absl::ToInt64Milliseconds(offset)},
+                    {"duration_ms", absl::ToInt64Milliseconds(span->end - span->begin)},
+                    {"open", span->is_open}};
+}
+
+nlohmann::json TreeNodeJson(const WorkflowNode& node, const std::optional<TreeTimeline>& timeline) {
   nlohmann::json out = {{"kind", TreeKindWord(node.kind)}, {"state", node.state}};
   if (node.kind != WorkflowNodeKind::kJob || !node.name.empty()) out["name"] = node.name;
   if (node.job_id != 0) out["job_id"] = node.job_id;
@@ -88,8 +108,9 @@ nlohmann::json TreeNodeJson(const WorkflowNode& node) {
   if (node.is_unread) out["steps_unread"] = true;
   if (!node.counts.empty()) out["counts"] = node.counts;
   if (node.omitted_steps > 0) out["omitted_steps"] = node.omitted_steps;
+  if (timeline.has_value()) AddTreeSpanJson(node, *timeline, &out);
   out["steps"] = nlohmann::json::array();
-  for (const WorkflowNode& step : node.steps) out["steps"].push_back(TreeNodeJson(step));
+  for (const WorkflowNode& step : node.steps) out["steps"].push_back(TreeNodeJson(step, timeline));
   return out;
 }
 
@@ -101,14 +122,6 @@ std::string TreeDurationCell(const WorkflowNode& node) {
   return TreeSpanText(absl::Now() - *node.start) + "+";
 }
 
-std::string TreeFailureText(const v1::FailureReport& failure) {
-  const std::string text = ErrorText(failure.type(), failure.message());
-  if (text.size() <= kTreeFailureBytes) return text;
-  size_t end = kTreeFailureBytes;
-  while (end > 0 && (text[end] & 0xc0) == 0x80) --end;
-  return text.substr(0, end) + "...";
-}
-
 std::string TreeDetailCell(const WorkflowNode& node) {
   std::vector<std::string> parts;
   parts.reserve(node.counts.size());
@@ -118,7 +131,9 @@ std::string TreeDetailCell(const WorkflowNode& node) {
     parts.push_back(absl::StrCat(is_lost ? "result lost: " : "", node.result->value(),
                                  node.result->omitted_bytes() > 0 ? "..." : ""));
   }
-  if (node.failure.has_value()) parts.push_back(TreeFailureText(*node.failure));
+  if (node.failure.has_value()) {
+    parts.push_back(ShortErrorText(node.failure->type(), node.failure->message()));
+  }
   if (node.restarts > 0) parts.push_back(absl::StrCat("restarts: ", node.restarts));
   if (node.unread_messages > 0) {
     parts.push_back(absl::StrCat("unread messages: ", node.unread_messages));
@@ -130,22 +145,40 @@ std::string TreeDetailCell(const WorkflowNode& node) {
   return Printable(absl::StrJoin(parts, ", "));
 }
 
-// `branch` goes before the node's name, and `indent` before the branches of its steps. Returns
-// whether anything was left out.
+TableRow TreeCells(const WorkflowNode& node) {
+  return {node.job_id == 0 ? "" : absl::StrCat(node.job_id), Printable(node.queue),
+          TreeDurationCell(node), TreeDetailCell(node)};
+}
+
+// Adds the kind of the node's span to `kinds`.
+TableRow TimelineCells(const WorkflowNode& node, const TreeTimeline& timeline,
+                       std::set<TimelineSpanKind>* kinds) {
+  const std::optional<TimelineSpan> span = TimelineSpanOf(node, timeline.now);
+  if (!span.has_value()) return {};
+  kinds->insert(span->kind);
+  std::string length = TreeSpanText(span->end - span->begin) + (span->is_open ? "+" : "");
+  if (span->kind == TimelineSpanKind::kSincePrevious) length = "(" + length + ")";
+  return {TreeSpanText(span->begin - timeline.whole.begin),
+          span->kind == TimelineSpanKind::kInstant ? "" : length,
+          TimelineBar(*span, timeline.whole)};
+}
+
+// `branch` goes before the node's name, and `indent` before the branches of its steps. `cells`
+// gives the columns after the state. Returns whether anything was left out.
 bool AddTreeRows(const WorkflowNode& node, const std::string& branch, const std::string& indent,
+                 const std::function<TableRow(const WorkflowNode&)>& cells,
                  std::vector<TableRow>* rows) {
   const bool is_top = node.kind == WorkflowNodeKind::kJob;
   const bool is_map = node.kind == WorkflowNodeKind::kMap;
   rows->push_back({branch + Printable(is_top ? node.queue : node.name) + (is_map ? "[]" : ""),
-                   TreeKindWord(node.kind), node.state,
-                   node.job_id == 0 ? "" : absl::StrCat(node.job_id), Printable(node.queue),
-                   TreeDurationCell(node), TreeDetailCell(node)});
+                   TreeKindWord(node.kind), node.state});
+  for (const std::string& cell : cells(node)) rows->back().push_back(cell);
   const bool has_note = node.is_unread || node.omitted_steps > 0;
   bool is_partial = has_note;
   for (const WorkflowNode& step : node.steps) {
     const bool is_last = &step == &node.steps.back() && !has_note;
     is_partial |= AddTreeRows(step, indent + (is_last ? "└─ " : "├─ "),
-                              indent + (is_last ? "   " : "│  "), rows);
+                              indent + (is_last ? "   " : "│  "), cells, rows);
   }
   if (node.is_unread) rows->push_back({indent + "└─ (not read)"});
   if (node.omitted_steps > 0) {
@@ -154,9 +187,10 @@ bool AddTreeRows(const WorkflowNode& node, const std::string& branch, const std:
   return is_partial;
 }
 
-void PrintWorkflowTree(const CliContext& context, const v1::Job& job, const WorkflowNode& tree) {
+void PrintWorkflowTree(const CliContext& context, const v1::Job& job, const WorkflowNode& tree,
+                       const std::optional<TreeTimeline>& timeline) {
   if (context.json()) {
-    nlohmann::json json = TreeNodeJson(tree);
+    nlohmann::json json = TreeNodeJson(tree, timeline);
     if (job.parent_id() != 0) json["parent_id"] = job.parent_id();
     return context.PrintJson(json);
   }
@@ -166,8 +200,15 @@ void PrintWorkflowTree(const CliContext& context, const v1::Job& job, const Work
                         job.parent_id(), "\n");
   }
   std::vector<TableRow> rows = {{"STEP", "KIND", "STATE", "JOB", "QUEUE", "TIME", "RESULT"}};
-  const bool is_partial = AddTreeRows(tree, "", "", &rows);
-  std::fputs((text + TableText(rows)).c_str(), stdout);
+  if (timeline.has_value()) rows[0] = TableRow{"STEP", "KIND", "STATE", "FROM", "TIME", "TIMELINE"};
+  std::set<TimelineSpanKind> kinds;
+  const auto cells = [&timeline, &kinds](const WorkflowNode& node) {
+    return timeline.has_value() ? TimelineCells(node, *timeline, &kinds) : TreeCells(node);
+  };
+  const bool is_partial = AddTreeRows(tree, "", "", cells, &rows);
+  text += TableText(rows) + (kinds.empty() ? "" : "\n");
+  for (const TimelineSpanKind kind : kinds) text += TimelineLegend(kind);
+  std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
   if (!is_partial) return;
   std::fputs(
@@ -210,7 +251,12 @@ void RunJobsTree(CliContext* context, const TreeArguments& arguments) {
   if (!job.ok()) return context->Fail(job.status());
   WorkflowNode tree;
   const absl::Status status = ReadWorkflowTree(*job, options, &context->client(), &tree);
-  PrintWorkflowTree(*context, *job, tree);
+  std::optional<TreeTimeline> timeline;
+  if (arguments.timeline) {
+    const absl::Time now = absl::Now();
+    timeline = TreeTimeline{.now = now, .whole = WholeTimelineOf(tree, now)};
+  }
+  PrintWorkflowTree(*context, *job, tree, timeline);
   if (!status.ok()) context->Fail(status);
 }
 
@@ -223,6 +269,7 @@ void AddJobsTreeCommand(CLI::App* jobs, CliContext* context) {
   command->add_option("id", arguments->id, "The job's id");
   AddJobKeyFlags(command, &arguments->key)->excludes("id");
   command->add_flag("--root", arguments->root, "Start at the root of the job's workflow");
+  command->add_flag("--timeline", arguments->timeline, "Show where the time went, as bars");
   command->add_flag("--all", arguments->options.all,
                     "Show every item of a map, and more than 100 steps of a job");
   command->add_option("--limit", arguments->options.nodes_max, "Maximum number of steps")
@@ -231,6 +278,9 @@ void AddJobsTreeCommand(CLI::App* jobs, CliContext* context) {
   command->add_flag("--full-results", arguments->full_results,
                     "Do not cut results to 60 bytes, or to 1 KiB in JSON");
   command->callback([context, arguments] { RunJobsTree(context, *arguments); });
+  AddJobsEditCommand(jobs, context);
+  AddJobsLogCommand(jobs, context);
+  AddWorkflowsCommand(jobs->get_parent(), context);
 }
 
 }  // namespace holdfast

@@ -9,6 +9,7 @@
 
 namespace holdfast {
 
+// Also adds `jobs edit`, `jobs log` and, to the parent of `jobs`, `workflows`.
 void AddJobsTreeCommand(CLI::App* jobs, CliContext* context);
 
 }  // namespace holdfast

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <numeric>
 #include <set>
 #include <string_view>
@@ -21,6 +22,7 @@ namespace {
 constexpr size_t kTreeStepsPerJobMax = 100;
 constexpr size_t kTreeItemsPerMapMax = 10;
 constexpr size_t kTreeRowsPerNode = 200;
+constexpr size_t kTreeFailureBytes = 100;
 
 absl::Time TreeTimeOf(const google::protobuf::Timestamp& time) {
   return absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos());
@@ -67,7 +69,9 @@ void ApplyStepRow(const v1::Step& row, WorkflowNode* step) {
     step->due_micros = row.due_micros();
   } else if (kind == v1::STEP_KIND_FIRED || kind == v1::STEP_KIND_CANCEL) {
     // A cancelled call stays open until its child has ended.
-    if (step->state == "waiting") step->state = kind == v1::STEP_KIND_FIRED ? "done" : "cancelled";
+    if (step->state != "waiting") return;
+    step->state = kind == v1::STEP_KIND_FIRED ? "done" : "cancelled";
+    if (kind == v1::STEP_KIND_CANCEL) step->wait_end = TreeTimeOf(row.time());
   } else {
     step->kind =
         kind == v1::STEP_KIND_CHOICE ? WorkflowNodeKind::kChoice : WorkflowNodeKind::kValue;
@@ -146,6 +150,7 @@ void AddItemToMap(WorkflowNode item, WorkflowNode* map) {
   if (map->counts.empty()) {
     map->queue = item.queue;
     map->start = item.start;
+    map->since = item.since;
   }
   if (map->queue != item.queue) map->queue.clear();
   ++map->counts[item.state];
@@ -209,10 +214,24 @@ void DescribeJobInTree(const v1::Job& job, WorkflowNode* node) {
   node->unread_messages = job.unread_messages();
   node->state = job.has_end() ? JobOutcomeText(job.end().outcome()) : JobStateText(job);
   if (job.has_end()) node->end = TreeTimeOf(job.end().time());
+  if (job.has_bury_time()) node->wait_end = TreeTimeOf(job.bury_time());
   if (job.failure_records().empty() || node->state == "done" || job.has_suspend_time()) return;
   const v1::FailureRecord& record = *job.failure_records().rbegin();
   node->failure.emplace().set_type(record.type());
   node->failure->set_message(record.message());
+}
+
+// No row says when a sleep ended, and a kick may cut it short. It was over by the next step.
+void EndFinishedWaits(WorkflowNode* job) {
+  absl::Time next = job->end.value_or(absl::InfiniteFuture());
+  for (auto step = job->steps.rbegin(); step != job->steps.rend(); ++step) {
+    if (IsWorkflowEvent(step->kind)) continue;
+    if (step->start.has_value() && step->delay.has_value() && step->state == "done") {
+      const absl::Time due = *step->start + *step->delay;
+      step->wait_end = step->kind == WorkflowNodeKind::kSleep ? std::min(due, next) : due;
+    }
+    next = std::min(next, step->start.value_or(step->end.value_or(next)));
+  }
 }
 
 class WorkflowTreeReader {
@@ -266,6 +285,7 @@ class WorkflowTreeReader {
     node->is_unread = false;
     node->steps = FoldStepRows(rows);
     SettleWaitsOfJob(job, now_micros, &node->steps);
+    PlaceStepsInTime(node);
     if (!options_.all) node->steps = CollapseMaps(std::move(node->steps));
     Trim(options_.all ? SIZE_MAX : kTreeStepsPerJobMax, node);
     for (WorkflowNode& step : node->steps) Trim(kTreeItemsPerMapMax, &step);
@@ -355,6 +375,33 @@ std::vector<WorkflowNode> FoldStepRows(const std::vector<v1::Step>& rows) {
   }
   AddAwaitedMessages(CutAtCharacter(receives), &steps);
   return steps;
+}
+
+void PlaceStepsInTime(WorkflowNode* job) {
+  EndFinishedWaits(job);
+  // The steps of one command have the same time, so their places decide which came first.
+  std::vector<WorkflowNode>& steps = job->steps;
+  std::set<std::pair<absl::Time, size_t>> events;
+  for (size_t place = 0; place < steps.size(); ++place) {
+    for (const auto& time : {steps[place].start, steps[place].end, steps[place].wait_end}) {
+      if (time.has_value()) events.emplace(*time, place);
+    }
+  }
+  for (size_t place = 0; place < steps.size(); ++place) {
+    WorkflowNode& step = steps[place];
+    if (step.start.has_value() || !step.end.has_value() || IsWorkflowEvent(step.kind)) continue;
+    const auto event = events.find(std::pair(*step.end, place));
+    step.since = job->start;
+    if (event != events.begin()) step.since = std::prev(event)->first;
+  }
+}
+
+std::string ShortErrorText(const std::string& type, const std::string& message) {
+  const std::string text = ErrorText(type, message);
+  if (text.size() <= kTreeFailureBytes) return text;
+  size_t end = kTreeFailureBytes;
+  while (end > 0 && (text[end] & 0xc0) == 0x80) --end;
+  return text.substr(0, end) + "...";
 }
 
 absl::StatusOr<v1::Job> FetchWorkflowJob(uint64_t id, const WorkflowTreeOptions& options,

@@ -53,6 +53,10 @@ struct WorkflowNode {
   std::optional<absl::Time> end = std::nullopt;
   std::optional<absl::Duration> delay = std::nullopt;  // of a sleep or a timer
   uint64_t due_micros = 0;                             // of a timer
+  // When a sleep or a timer was over, or a job was buried. For a sleep, it is an upper bound.
+  std::optional<absl::Time> wait_end = std::nullopt;
+  // Of a step without a start: the time of its job's previous event.
+  std::optional<absl::Time> since = std::nullopt;
   std::string message_id = {};
   uint32_t restarts = 0;
   uint32_t unread_messages = 0;
@@ -85,6 +89,11 @@ absl::Status ReadWorkflowTree(const v1::Job& job, const WorkflowTreeOptions& opt
 // outcome as the state, and the others "open". The messages that the job last awaited come at the
 // end.
 std::vector<WorkflowNode> FoldStepRows(const std::vector<v1::Step>& rows);
+// Sets `wait_end` and `since` of the job's steps. REQUIRES: none of them has been left out yet.
+void PlaceStepsInTime(WorkflowNode* job);
+
+// As ErrorText, but cut to fit the cell of a table. Not yet safe for a terminal.
+std::string ShortErrorText(const std::string& type, const std::string& message);
 
 }  // namespace holdfast
 
