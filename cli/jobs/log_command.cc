@@ -81,7 +81,7 @@ class JobLogPrinter {
   }
 
   void PrintFailed(const v1::Job& job, const v1::FailureRecord& failure) {
-    Print(job, LogInFailureStack(failure.stack()),
+    Print(job, LogOfFailure(failure),
           {{"source", "failure"},
            {"attempt", failure.attempt()},
            {"time", TimeText(failure.time())}});
@@ -122,7 +122,7 @@ void PrintLogOfLastFailure(CliContext* context, const v1::Job& job, JobLogPrinte
     return context->SetExit(kExitNothing);
   }
   const v1::FailureRecord& failure = *job.failure_records().rbegin();
-  if (LogInFailureStack(failure.stack()).empty()) {
+  if (LogOfFailure(failure).empty()) {
     SayAboutJobLog(absl::StrCat(subject, ", and its last failure has no log (",
                                 FailureSummary(failure), "). See holdfast jobs show ", job.id()));
     return context->SetExit(kExitNothing);
@@ -153,7 +153,7 @@ void FollowJobLog(CliContext* context, const v1::Job& running, JobLogPrinter* pr
   if (!job.ok() && !absl::IsNotFound(job.status())) return context->Fail(job.status());
   const v1::FailureRecord* const failure = job.ok() ? FailureOfAttempt(running, *job) : nullptr;
   if (failure != nullptr) printer->PrintFailed(*job, *failure);
-  const bool has_end = failure != nullptr && !LogInFailureStack(failure->stack()).empty();
+  const bool has_end = failure != nullptr && !LogOfFailure(*failure).empty();
   SayAboutJobLog(absl::StrCat(
       "attempt ", running.attempts(), " has ended",
       failure == nullptr ? "" : " (" + FailureSummary(*failure) + ")", ", and ",
@@ -192,8 +192,9 @@ void RunJobsLog(CliContext* context, const JobsLogArguments& arguments) {
                                                    "the logs of running jobs", &context->client());
     if (!known.ok()) return context->Fail(known);
     SayAboutJobLog(JobsLogSubject(*job) +
-                   ", but has no log yet. Its handler has not called job.log, its library is older "
-                   "than 0.4.0, or the node that got the log has lost it");
+                   ", but has no log yet. From version 0.4.0 on, a worker sends the lines of "
+                   "job.log or of holdfast work --record-stderr, a few seconds after they are "
+                   "written");
     if (!arguments.follow) return context->SetExit(kExitNothing);
   }
   if (arguments.follow) return FollowJobLog(context, *job, &printer);

@@ -14,9 +14,22 @@ constexpr size_t kLogOverlapBytesMin = 128;
 constexpr size_t kLogProgressBytesMax = 256;
 
 // A library begins a tail with the line "..." after it has dropped something.
-std::string LogLinesToCompare(std::string_view tail) {
+std::string_view LogPartToCompare(std::string_view tail) {
   if (tail.starts_with("...\n")) tail.remove_prefix(4);
-  return std::string(tail) + (tail.empty() || tail.ends_with('\n') ? "" : "\n");
+  while (tail.ends_with('\n')) tail.remove_suffix(1);
+  return tail;
+}
+
+// The place in `now` at which `before` ends, or npos.
+size_t EndOfShownLog(std::string_view before, std::string_view now) {
+  if (now.starts_with(before)) return before.size();
+  if (before.size() < kLogOverlapBytesMin) return std::string_view::npos;
+  // A failure may keep a longer tail than the running job had.
+  if (const size_t at = now.find(before); at != std::string_view::npos) return at + before.size();
+  for (size_t size = std::min(before.size(), now.size()); size >= kLogOverlapBytesMin; --size) {
+    if (before.ends_with(now.substr(0, size))) return size;
+  }
+  return std::string_view::npos;
 }
 
 // `part` starts where a paragraph does.
@@ -26,8 +39,6 @@ std::string_view LogAtStartOf(std::string_view part) {
   const size_t end = part.substr(0, kLogProgressBytesMax).find("\nLog:\n");
   return end == std::string_view::npos ? std::string_view() : part.substr(end + 6);
 }
-
-}  // namespace
 
 std::string_view LogInFailureStack(std::string_view stack) {
   if (stack.starts_with('\n')) stack.remove_prefix(1);
@@ -39,17 +50,25 @@ std::string_view LogInFailureStack(std::string_view stack) {
   }
 }
 
+}  // namespace
+
+std::string_view LogOfFailure(const v1::FailureRecord& failure) {
+  const bool is_command =
+      failure.type().starts_with("exit code ") || failure.type().starts_with("signal ");
+  return is_command ? std::string_view(failure.stack()) : LogInFailureStack(failure.stack());
+}
+
 LogContinuation ContinueLog(std::string_view shown, std::string_view tail) {
   if (shown.empty()) return {.text = std::string(tail)};
-  const std::string before = LogLinesToCompare(shown);
-  const std::string now = LogLinesToCompare(tail);
-  // The tail of a failure may be shorter than that of the running job.
+  const std::string_view before = LogPartToCompare(shown);
+  const std::string_view now = LogPartToCompare(tail);
   if (before.ends_with(now)) return {};
-  const size_t overlap_min = std::clamp<size_t>(before.size(), 1, kLogOverlapBytesMin);
-  for (size_t size = std::min(before.size(), now.size()); size >= overlap_min; --size) {
-    if (before.ends_with(std::string_view(now).substr(0, size))) return {.text = now.substr(size)};
-  }
-  return {.text = now, .follows_gap = true};
+  const size_t end = EndOfShownLog(before, now);
+  if (end == std::string_view::npos) return {.text = std::string(now), .follows_gap = true};
+  if (end == now.size()) return {};
+  if (now[end] == '\n') return {.text = std::string(now.substr(end + 1))};
+  // A command has gone on with its last line. npos + 1 is 0.
+  return {.text = std::string(now.substr(now.rfind('\n', end) + 1))};
 }
 
 std::string PrintableLog(std::string_view text) {

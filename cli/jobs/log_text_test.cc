@@ -13,7 +13,7 @@ std::string NumberedLogLines(int begin, int end) {
   return text;
 }
 
-TEST(LogInFailureStack, FindsOnlyWhatALibraryHasAppended) {
+TEST(LogOfFailure, FindsOnlyWhatALibraryHasAppended) {
   const struct {
     const char* stack;
     const char* log;
@@ -27,29 +27,36 @@ TEST(LogInFailureStack, FindsOnlyWhatALibraryHasAppended) {
       {"at main\n\n", ""},
   };
   for (const auto& one : cases) {
-    EXPECT_EQ(std::string(LogInFailureStack(one.stack)), one.log) << one.stack;
+    v1::FailureRecord failure;
+    failure.set_stack(one.stack);
+    EXPECT_EQ(std::string(LogOfFailure(failure)), one.log) << one.stack;
+    failure.set_type("exit code 1");
+    EXPECT_EQ(std::string(LogOfFailure(failure)), one.stack);
   }
 }
 
 TEST(ContinueLog, GrowingLogGivesItsNewLines) {
   EXPECT_EQ(ContinueLog("", "...\na").text, "...\na");
   EXPECT_EQ(ContinueLog("a", "a").text, "");
-  EXPECT_EQ(ContinueLog("a", "a\na\nb").text, "a\nb\n");
+  EXPECT_EQ(ContinueLog("a", "a\na\nb").text, "a\nb");
+  EXPECT_EQ(ContinueLog("a\n", "a\nb\n").text, "b");
+  EXPECT_EQ(ContinueLog("a\nhalf", "a\nhalf a line").text, "half a line");
   EXPECT_FALSE(ContinueLog("a", "a\na\nb").follows_gap);
 }
 
 TEST(ContinueLog, TailThatMovesGivesEachLineOnce) {
   const std::string shown = NumberedLogLines(0, 100);
   const LogContinuation next = ContinueLog(shown, "...\n" + NumberedLogLines(50, 150).substr(2));
-  EXPECT_EQ(next.text, NumberedLogLines(100, 150));
+  EXPECT_EQ(next.text + "\n", NumberedLogLines(100, 150));
   EXPECT_FALSE(next.follows_gap);
   EXPECT_EQ(ContinueLog(shown, NumberedLogLines(95, 100)).text, "");
+  EXPECT_EQ(ContinueLog(NumberedLogLines(50, 99), shown).text, "row 99");
 }
 
 TEST(ContinueLog, ShortMatchDoesNotHideAGap) {
   const std::string tail = "9\n" + NumberedLogLines(200, 300);
   const LogContinuation next = ContinueLog(NumberedLogLines(0, 100), tail);
-  EXPECT_EQ(next.text, tail);
+  EXPECT_EQ(next.text + "\n", tail);
   EXPECT_TRUE(next.follows_gap);
 }
 
