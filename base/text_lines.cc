@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kTextPieceBytes = 64 << 10;
 constexpr size_t kMarkBytesMax = 4;
+constexpr size_t kLineEndBytesMax = 3;
 
 // A UTF-8 file without a mark that follows one in UTF-16LE reads as a single line without ASCII.
 // Most of it is CJK characters, but its final LF makes the last one U+0Axx, which is Indic.
@@ -42,18 +43,19 @@ absl::StatusOr<bool> TextLines::Next(std::string* line) {
     RETURN_IF_ERROR(damage_);
     if (at_end_) break;
     const size_t pending = text_.size() - begin_;
-    if (pending > line_bytes_max_ + 1) return TooLong();
+    if (pending > line_bytes_max_ + kLineEndBytesMax) return TooLong();
     RETURN_IF_ERROR(ReadMore());  // moves what is pending to the front
     looked_at = pending;
   }
-  if (begin_ == text_.size()) return false;
+  const std::string_view rest = std::string_view(text_).substr(begin_);
+  if (rest.empty() || (form_ == Form::kText && number_ > 0 && rest == "\x1a")) return false;
   if (end == std::string::npos && number_ == 0 && form_ == Form::kText) {
     end = text_.find('\r', begin_);
     if (end < text_.size() - 1) end_ = '\r';
   }
   if (end == std::string::npos) end = text_.size();
   line->assign(text_, begin_, end - begin_);
-  if (form_ == Form::kText && line->ends_with('\r')) line->pop_back();
+  if (form_ == Form::kText) line->erase(line->find_last_not_of('\r') + 1);
   if (line->size() > line_bytes_max_) return TooLong();
   begin_ = std::min(end + 1, text_.size());
   ++number_;

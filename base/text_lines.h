@@ -3,6 +3,8 @@
 // Editors and systems save the same text in many ways. Here a byte-order mark is no part of the
 // text, UTF-16 (which is known by its mark) becomes UTF-8, a line ends with LF or CRLF, and the
 // last one needs no end. A text without any LF that has CRs is an old Mac's: they end its lines.
+// Windows programs may write several CRs before the LF, and `copy` adds a last line with Ctrl-Z.
+// Both are dropped.
 //
 // Files may be joined, as with cat: a mark at the start of any line is dropped too, and gives the
 // encoding from there on. A mark inside a line stays.

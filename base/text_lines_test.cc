@@ -66,6 +66,18 @@ TEST(TextLines, AreTheSameHoweverTheTextWasSaved) {
   }
 }
 
+// Python's csv module ends rows with CR CR LF on Windows, which left a CR in each line.
+TEST(TextLines, LoseWhatWindowsProgramsAdd) {
+  const std::string longest(kLineBytesMax, 'x');
+  for (const size_t piece : {1, 1000}) {
+    EXPECT_EQ(Read("a\r\r\n\r\r\n" + longest + "\r\r\n", piece), Lines({"a", "", longest}));
+    EXPECT_EQ(Read(Utf16(u"a\r\r\nb\r\r\n", /*big=*/false), piece), Lines({"a", "b"}));
+    EXPECT_EQ(Read("a\r\n\x1a", piece), Lines({"a"}));
+    EXPECT_EQ(Read("a\n\x1a\n", piece), Lines({"a", "\x1a"}));
+    EXPECT_EQ(Read("a\r\r\n\x1a", piece, TextLines::Form::kBytes), Lines({"a\r\r", "\x1a"}));
+  }
+}
+
 TEST(TextLines, JoinedFilesLoseAllTheirMarks) {
   const std::string mark = "\xef\xbb\xbf";
   const std::string files[] = {mark + "a\r\nb\xc3\xb6\r\n",

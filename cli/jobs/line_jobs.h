@@ -39,7 +39,7 @@ class LineJobs {
   // The line number of each job in the latest message.
   const std::vector<uint64_t>& numbers() const { return numbers_; }
   uint64_t empty_lines() const { return empty_lines_; }  // left out
-  // What the user should know of the text, a sentence each. At most two.
+  // What the user should know of the text, a sentence each. At most four.
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
@@ -60,6 +60,7 @@ class LineJobs {
   uint64_t empty_lines_ = 0;
   bool is_text_ = true;  // so far
   bool has_inner_mark_ = false;
+  bool has_stray_end_ = false;
   std::vector<std::string> notes_;
 };
 

@@ -92,6 +92,14 @@ TEST(LineJobs, JoinedFilesLoseTheirMarksOrGetANote) {
   EXPECT_EQ(unended.notes[0].find("line 2 has a byte-order mark inside it"), 0u);
 }
 
+TEST(LineJobs, MixedLineEndsGetANote) {
+  const Result mixed = Read("anna\nbert\rcarl\ndora\remil\n");
+  EXPECT_EQ(mixed.bodies, Bodies({"anna", "bert\rcarl", "dora\remil"}));
+  ASSERT_EQ(mixed.notes.size(), 1u);
+  EXPECT_EQ(mixed.notes[0].find("line 2 has a carriage return inside it"), 0u);
+  EXPECT_EQ(Read("anna\r\nbert\x1a").notes.at(0).find("line 2 ends with Ctrl-Z"), 0u);
+}
+
 TEST(LineJobs, WhatComesBeforeAnErrorIsGiven) {
   const Result result =
       Read(std::string("\xff\xfe"
