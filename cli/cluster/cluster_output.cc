@@ -376,6 +376,16 @@ std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers)
   return text;
 }
 
+std::string ProblemSeverityWord(const manage::v1::Problem& problem) {
+  return EnumWord(manage::v1::ProblemSeverity_Name(problem.severity()), "PROBLEM_SEVERITY_");
+}
+
+nlohmann::json ProblemJson(const manage::v1::Problem& problem) {
+  return {{"kind", problem.kind()},       {"severity", ProblemSeverityWord(problem)},
+          {"message", problem.message()}, {"since", TimeText(problem.since())},
+          {"queue", problem.queue()},     {"node_id", problem.node_id()}};
+}
+
 nlohmann::json ClusterJson(const v1::ClusterView& view) {
   nlohmann::json members = nlohmann::json::array();
   for (const v1::Member& member : view.members()) members.push_back(MemberJson(view, member));

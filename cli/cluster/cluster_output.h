@@ -12,12 +12,17 @@
 #include <string>
 #include <vector>
 
+#include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {
 
 // "shard 1", or "shards 1, 4 and 20 more".
 std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers);
+
+// "notice", "warning" or "critical".
+std::string ProblemSeverityWord(const manage::v1::Problem& problem);
+nlohmann::json ProblemJson(const manage::v1::Problem& problem);
 
 nlohmann::json ClusterJson(const v1::ClusterView& view);
 // A table of the members, then what is wrong with them, with the shards and with the clocks.

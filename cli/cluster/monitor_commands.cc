@@ -9,7 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/printable.h"
+#include "cli/cluster/cluster_output.h"
+#include "cli/cluster/status_command.h"
 #include "cli/flags/context.h"
+#include "cli/flags/missing_hints.h"
+#include "cli/flags/queue_forms.h"
 #include "cli/jobs/task_commands.h"
 #include "cli/output/job_output.h"
 #include "cli/output/missing_shards.h"
@@ -42,18 +46,14 @@ void ShowProblems(CliContext* context, const MonitorArguments& arguments) {
   nlohmann::json list = nlohmann::json::array();
   std::vector<TableRow> rows = {{"SEVERITY", "SINCE", "PROBLEM"}};
   for (const manage::v1::Problem& problem : overview->problems()) {
-    const std::string severity =
-        EnumWord(manage::v1::ProblemSeverity_Name(problem.severity()), "PROBLEM_SEVERITY_");
-    list.push_back({{"kind", problem.kind()},
-                    {"severity", severity},
-                    {"message", problem.message()},
-                    {"since", TimeText(problem.since())},
-                    {"queue", problem.queue()},
-                    {"node_id", problem.node_id()}});
-    rows.push_back(
-        {severity, TimeText(problem.since()), context->Pastable(Printable(problem.message()))});
+    list.push_back(ProblemJson(problem));
+    rows.push_back({ProblemSeverityWord(problem), TimeText(problem.since()),
+                    context->Pastable(Printable(problem.message()))});
   }
   PrintMonitorList(context, list, rows, "no problems\n");
+  if (overview->queues() == 0) {
+    arguments.queue.empty() ? ExplainEmptyList(context) : SayIfQueueIsMissing(context);
+  }
   if (overview->total_problems() > list.size()) {
     NoteOmission(absl::StrCat("these are the worst of ", overview->total_problems(), " problems"));
   }
@@ -153,9 +153,11 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
 }  // namespace
 
 void AddMonitorCommands(CLI::App* app, CliContext* context) {
+  AddStatusCommand(app, context);
   auto arguments = std::make_shared<MonitorArguments>();
   const auto add = [&](const char* name, const char* help, auto* run) {
     CLI::App* const command = app->add_subcommand(name, help);
+    AddQueueWord(command);
     command->add_option("--queue", arguments->queue, "Only this queue");
     return command->callback([context, run, arguments] { run(context, *arguments); });
   };

@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "base/printable.h"
 #include "base/shell_command.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/pastable.h"
+#include "cli/flags/queue_forms.h"
 #include "cli/flags/typed_time.h"
 #include "client/endpoint_list.h"
 
@@ -62,6 +64,7 @@ void CliContext::AddFlags(CLI::App* app) {
       ->type_name("CODES")
       ->join();
   credentials_.AddTo(app);
+  AddQueueForms(app, this);
 }
 
 void AddStale(CLI::App* app, bool* stale) {
@@ -135,7 +138,15 @@ void CliContext::Fail(const absl::Status& status) {
   if (absl::IsUnauthenticated(status)) {
     std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");
   }
+  ExplainOnce(reason);
   SetExit(unreachable ? kExitUnreachable : kExitRefused);
+}
+
+void CliContext::ExplainOnce(const std::string& reason) {
+  const bool is_queue = reason == "QUEUE_NOT_FOUND";
+  const bool is_item = reason == "JOB_NOT_FOUND" || reason == "TASK_NOT_FOUND";
+  if ((!is_queue && !is_item) || app_ == nullptr || std::exchange(has_explained_, true)) return;
+  is_queue ? ExplainMissingQueue(this) : ExplainMissingItem(this);
 }
 
 void CliContext::Misuse(const absl::Status& status) {
@@ -149,6 +160,7 @@ void CliContext::FailItem(const std::string& what, const google::rpc::Status& er
   std::fprintf(stderr, "holdfast: %s: %s%s%s%s\n", Printable(what).c_str(),
                Printable(std::string(status.message())).c_str(), reason.empty() ? "" : " [",
                reason.c_str(), reason.empty() ? "" : "]");
+  ExplainOnce(reason);
   SetExit(kExitRefused);
 }
 

@@ -33,6 +33,8 @@ class CliContext {
   // Global flags, taken before or after the command's name.
   void AddFlags(CLI::App* app);
 
+  // REQUIRES: AddFlags was called.
+  const CLI::App& app() const { return *app_; }
   const std::string& endpoint() const { return endpoint_; }
   bool json() const { return format_ == "json"; }
   // If the credentials cannot be read, this reports a misuse, and every call fails without output.
@@ -86,6 +88,9 @@ class CliContext {
   std::string Pastable(const std::string& text) const;
 
  private:
+  // Adds a hint to the first error that a typo or a missing permission may have caused.
+  void ExplainOnce(const std::string& reason);
+
   const CLI::App* app_ = nullptr;  // has the global flags
   std::string endpoint_ = "127.0.0.1:7400";
   std::string format_ = "text";
@@ -94,6 +99,7 @@ class CliContext {
   std::string silenced_warnings_;
   CredentialFlags credentials_;
   bool credentials_unusable_ = false;
+  bool has_explained_ = false;
   std::unique_ptr<Client> client_;
   int exit_ = kExitOk;
   std::vector<std::string> command_;

@@ -1,12 +1,11 @@
 #include "cli/flags/job_key.h"
 
-#include <cstdio>
-
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/values.h"
 
 namespace holdfast {
@@ -109,8 +108,10 @@ void FailWithKey(CliContext* context, const v1::JobKey& key, const absl::Status&
         "the job's id"));
   }
   if (!absl::IsNotFound(status)) return context->Fail(status);
-  std::fprintf(stderr, "holdfast: %s\n", UnknownKeyText(key).c_str());
   context->SetExit(kExitNothing);
+  // An unknown key gives JOB_NOT_FOUND in any queue, so the caller has no permission for this one.
+  if (DetailsOf(status).reason == "QUEUE_NOT_FOUND") return context->Fail(status);
+  ExplainMissingItem(context, absl::StrCat("holdfast: ", UnknownKeyText(key), "\n"));
 }
 
 }  // namespace holdfast

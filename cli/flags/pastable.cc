@@ -12,8 +12,8 @@ namespace {
 constexpr std::string_view kSuggestionOpening = "holdfast ";
 // The clients that messages suggest, besides `cluster`.
 constexpr auto kSuggestedClients = std::to_array<std::string_view>(
-    {"batch", "failures", "jobs", "problems", "push", "queue", "release", "resume", "schedule",
-     "task", "transit", "why", "work", "workers"});
+    {"batch", "failures", "jobs", "kick", "peek", "problems", "push", "queue", "release", "resume",
+     "schedule", "task", "transit", "why", "work", "workers"});
 
 // Without the punctuation of the sentence around it.
 std::string_view FirstSuggestedWord(std::string_view text) {

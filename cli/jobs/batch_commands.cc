@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/follow_ups.h"
 #include "cli/output/job_output.h"
@@ -115,6 +116,7 @@ void RunBatchList(CliContext* context, const BatchArguments& arguments) {
     request.set_page_token(page->next_page_token());
     left -= std::min(left, static_cast<uint32_t>(page->batches_size()));
   } while (left > 0 && !request.page_token().empty());
+  if (batches.empty()) ExplainEmptyList(context);
   if (context->json()) {
     context->PrintJson(batches);
   } else {

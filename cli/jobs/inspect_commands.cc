@@ -124,9 +124,13 @@ void Peek(CliContext* context, const InspectArguments& arguments) {
       return;
     }
     if (arguments.job != 0) return SayJobIsUnknown(context, arguments.job);
+    context->SetExit(kExitNothing);
+    if (DetailsOf(response.status()).reason == "QUEUE_NOT_FOUND") {
+      return context->Fail(response.status());
+    }
     std::fprintf(stderr, "holdfast: queue '%s' has no %s job\n", Printable(arguments.queue).c_str(),
                  arguments.state.c_str());
-    return context->SetExit(kExitNothing);
+    return;
   }
   context->Fail(response.status());
 }
@@ -406,6 +410,7 @@ void AddJobHistoryCommands(CLI::App* jobs, CliContext* context) {
 // Ignoring a flag such as --dry-run or --state would delete a job that the user meant to spare.
 absl::Status CheckFlagsBesideKey(const CLI::App& command) {
   for (const CLI::Option* const given : command.parse_order()) {
+    if (given->empty()) continue;  // The argument was the queue.
     const std::string flag = given->get_name();
     if (flag != "--queue" && flag != "--dedup-key" && flag != "--parent" && flag != "--step" &&
         flag != "--cancel-reserved" && flag != "--yes") {

@@ -1,8 +1,11 @@
+#include <unistd.h>
+
 #include <cstdio>
 
 #include "base/printable.h"
 #include "cli/flags/context.h"
 #include "cli/flags/label_flags.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/node_checks.h"
 #include "cli/output/job_output.h"
 
@@ -52,6 +55,8 @@ void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   }
   if (response->jobs_size() == 0) {
     if (!context->json()) std::fprintf(stderr, "holdfast: nothing is ready\n");
+    // Scripts poll with this command, and must not pay for a hint each time.
+    if (isatty(STDERR_FILENO) != 0) SayIfQueueIsMissing(context);
     context->SetExit(kExitNothing);
   }
 }

@@ -21,7 +21,9 @@
 #include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/confirmation.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/node_checks.h"
+#include "cli/flags/queue_forms.h"
 #include "cli/output/missing_shards.h"
 #include "cli/output/progress.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
@@ -159,6 +161,7 @@ void ListTasks(CliContext* context) {
   if (!response.has_value()) return;
   MissingShards missing(context);
   missing.AddFrom(*response);
+  if (response->tasks().empty()) ExplainEmptyList(context);
   nlohmann::json tasks = nlohmann::json::array();
   std::vector<TableRow> rows = {{"TASK", "STATE", "CHANGED", "STARTED", "BY", "ACTION"}};
   for (const manage::v1::Task& task : response->tasks()) {
@@ -298,6 +301,7 @@ void AddMatchOption(CLI::App* command, std::vector<std::string>* matches) {
 std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action) {
   auto arguments = std::make_shared<BulkArguments>();
   arguments->action = action;
+  if (action != BulkAction::kDelete) AddQueueWord(command);
   CLI::Option* const queue = command->add_option("--queue", arguments->queue, "Queue");
   if (action == BulkAction::kMove) {
     command->add_option("--to", arguments->target, "The target queue");

@@ -22,6 +22,7 @@
 #include "base/shell_command.h"
 #include "base/utf8.h"
 #include "cli/flags/job_key.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/values.h"
 #include "cli/output/history_output.h"
 #include "cli/output/job_output.h"
@@ -174,12 +175,11 @@ bool SayIfJobIsInTransit(CliContext* context, uint64_t id) {
 }
 
 void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue) {
-  std::fputs(absl::StrCat("holdfast: no job ", id,
-                          "\nholdfast: a finished job has a record only while history is on: "
-                          "holdfast queue set ",
-                          queue.empty() ? "QUEUE" : ShellWord(queue), " --keep-finished 7d\n")
-                 .c_str(),
-             stderr);
+  ExplainMissingItem(
+      context, absl::StrCat("holdfast: no job ", id,
+                            "\nholdfast: a finished job has a record only while history is on: "
+                            "holdfast queue set ",
+                            queue.empty() ? "QUEUE" : ShellWord(queue), " --keep-finished 7d\n"));
   context->SetExit(kExitNothing);
 }
 

@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "cli/flags/context.h"
 #include "cli/flags/job_key.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/jobs/why_output.h"
 #include "proto/holdfast/manage/v1/waits.pb.h"
 
@@ -63,12 +64,11 @@ void RunWhyCommand(CliContext* context, const WhyArguments& arguments) {
       context->client().Call<manage::v1::WhyResponse>("/holdfast.manage.v1.Manage/Why", *request);
   if (absl::IsNotFound(answer.status()) && request->job_id() != 0) {
     if (arguments.key.has_value()) return FailWithKey(context, *arguments.key, answer.status());
-    std::fprintf(
-        stderr,
-        "holdfast: no job %s. It may have finished, or arrived in another queue with a new "
-        "id\nholdfast: %s\n",
-        arguments.subject.c_str(),
-        context->Pastable(HintAtNumberedQueue(arguments.subject)).c_str());
+    ExplainMissingItem(
+        context, absl::StrCat("holdfast: no job ", arguments.subject,
+                              ". It may have finished, or arrived in another queue with a new id\n"
+                              "holdfast: ",
+                              context->Pastable(HintAtNumberedQueue(arguments.subject)), "\n"));
     return context->SetExit(kExitNothing);
   }
   if (!answer.ok()) return context->Fail(answer.status());

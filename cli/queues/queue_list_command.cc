@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/printable.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/output/job_output.h"
 #include "cli/output/missing_shards.h"
 #include "cli/queues/queue_shards.h"
@@ -109,6 +110,7 @@ bool PrintQueueList(CliContext* context, const QueueListArguments& arguments) {
     left -= std::min(left, static_cast<uint32_t>(page->queues_size()));
   } while (left > 0 && !request.page_token().empty());
   if (context->json()) context->PrintJson(queues);
+  if (left == arguments.limit) ExplainEmptyList(context);
   return is_partial;
 }
 

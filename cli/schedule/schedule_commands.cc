@@ -17,7 +17,9 @@
 #include "base/status_macros.h"
 #include "cli/flags/context.h"
 #include "cli/flags/job_flags.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/flags/node_checks.h"
+#include "cli/flags/queue_forms.h"
 #include "cli/flags/values.h"
 #include "cli/output/missing_shards.h"
 #include "cli/schedule/schedule_output.h"
@@ -94,6 +96,7 @@ std::optional<std::string> QueueOfSchedule(CliContext* context,
   if (found->empty()) {
     context->Fail(absl::NotFoundError(
         absl::StrCat("there is no schedule '", arguments.name, "'; see holdfast schedule list")));
+    ExplainMissingItem(context);
   } else {
     context->Misuse(absl::InvalidArgumentError(
         absl::StrCat(found->size(), " queues have a schedule '", arguments.name,
@@ -302,14 +305,16 @@ void AddScheduleCommands(CLI::App* app, CliContext* context) {
   preview->add_option("--after", arguments->after,
                       "A date in UTC, or a time in RFC 3339; default: now");
 
-  add("list", "Lists schedules", RunScheduleList)
-      ->add_option("--queue", arguments->queue, "Only those of this queue");
+  CLI::App* const list = add("list", "Lists schedules", RunScheduleList);
+  AddQueueWord(list);
+  list->add_option("--queue", arguments->queue, "Only those of this queue");
   for (CLI::App* const command :
        {add("get", "Shows a schedule and its next runs", RunScheduleGet),
         add("pause", "Stops a schedule's ticks", RunSchedulePause),
         add("resume", "Continues with the next tick from now", RunScheduleResume),
         add("run", "Enqueues a schedule's job now and prints its id", RunScheduleNow),
         add("delete", "Deletes a schedule; its jobs stay", RunScheduleDelete)}) {
+    AddQueueWord(command);
     command->add_option("name", arguments->name, "Schedule")->required();
     command->add_option("--queue", arguments->queue,
                         "Its queue; needed if several queues use the name");

@@ -13,8 +13,10 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     tags = ["no-tsan"],
 ) for name in [
     "groups_test",
+    "habits_test",
     "keys_test",
     "service_stop_test",
+    "status_test",
     "workflows_test",
 ]]
 
