@@ -50,8 +50,10 @@ exports_files(
     [
         "level5/killed.tar.xz",
         "level6/killed.tar.xz",
+        "level7/killed.tar.xz",
     ],
     visibility = [
+        "//tests/api/contract:__pkg__",
         "//tests/api/security:__pkg__",
         "//tests/compat/iron:__pkg__",
         "//tests/compat/sqs:__pkg__",

@@ -15,6 +15,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "groups_test",
     "habits_test",
     "keys_test",
+    "repairs_test",
     "service_stop_test",
     "status_test",
     "workflows_test",

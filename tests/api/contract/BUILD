@@ -4,6 +4,7 @@ _SOURCES = glob(
     ["*.py"],
     exclude = [
         "child_faults_test.py",
+        "edit_faults_test.py",
         "key_faults_test.py",
         "run.py",
     ],
@@ -56,6 +57,18 @@ holdfast_python_test(
     "child_faults_test",
     "key_faults_test",
 ]]
+
+holdfast_python_test(
+    name = "edit_faults_test",
+    size = "medium",
+    srcs = [":helpers"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//tests/data:level7/killed.tar.xz",
+    ],
+    main = "edit_faults_test.py",
+)
 
 [holdfast_python_test(
     name = name,

@@ -37,6 +37,8 @@ MODULES = (
     "step_promises",
     "wake_promises",
     "dead_letter_promises",
+    "edit_promises",
+    "log_promises",
     "batch_promises",
     "strict_batch_promises",
     "cancel_promises",

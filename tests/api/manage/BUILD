@@ -19,6 +19,7 @@ exports_files(["managed_node.py"])
     "moves_test",
     "strict_moves_test",
     "tasks_test",
+    "workflow_list_test",
 ]]
 
 holdfast_python_test(

@@ -28,6 +28,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "children_test",
     "discovery_test",
+    "edits_test",
     "expiry_test",
     "follow_ups_test",
     "history_test",

@@ -1,0 +1,109 @@
+"""Edits and logs through lost leaders, restarts and an old level: edit_faults_test.py HOLDFAST"""
+
+import sys
+import unittest
+from typing import Any
+
+import grpc
+
+from tests.api.contract.calls import HOUR, Caller, lead
+from tests.api.contract.nodes import Node, Nodes
+from tests.api.contract.stubs import v1
+from tests.harness.process import run, temporary_folder
+from tests.harness.wait import PATIENCE_S, wait_until
+
+HOLDFAST = sys.argv.pop(1)
+
+
+def edit_of(job_id: int) -> dict[str, Any]:
+    return {"queue": "mail", "job_id": job_id, "body": b"%d" % job_id, "request_id": "once"}
+
+
+def add_buried(caller: Caller, count: int) -> list[int]:
+    jobs = [{"buried": True, "attributes": {"a": "b"}}] * count
+    return [one.job_id for one in caller.call("Enqueue", queue="mail", jobs=jobs).results]
+
+
+def log_of(caller: Caller, lease: Any) -> str:
+    return str(caller.call("Peek", job_id=lease.job_id, with_log=True).job.log.text)
+
+
+class EditFaults(unittest.TestCase):
+    def assert_replaced(self, caller: Caller, olds: list[int]) -> None:
+        """Repeats the edits, and checks that each job has exactly one copy."""
+        copies = {caller.call("EditJob", **edit_of(old)).job_id: old for old in olds}
+        ready = caller.jobs("mail", v1.JOB_STATE_READY)
+        self.assertEqual({job.id: int(job.body) for job in ready}, copies)
+        self.assertEqual({job.attributes["a"] for job in ready}, {"b"})
+        self.assertFalse({job.id for job in caller.jobs("mail", v1.JOB_STATE_BURIED)} & set(olds))
+
+    def test_edits_in_flight_happen_once_when_the_leader_dies(self) -> None:
+        nodes = self.enterContext(Nodes(HOLDFAST, 3, "--shards=1"))
+        lead(nodes[0], 1)
+        caller = Caller([nodes[1], nodes[2]])
+        olds = add_buried(caller, 200)
+        calls = [nodes[old % 3].stubs[0].EditJob.future(v1.EditJobRequest(**edit_of(old)),
+                                                       timeout=PATIENCE_S) for old in olds]
+        wait_until(lambda: any(call.done() for call in calls))
+        nodes[0].kill()
+        self.assert_replaced(caller, olds)
+        nodes[0].start().wait_ready()
+        lead(nodes[0], 1)
+        self.assert_replaced(Caller([nodes[0]]), olds)
+
+    def test_jobs_on_disk_are_edited_and_the_edits_outlast_a_crash(self) -> None:
+        nodes = self.enterContext(Nodes(HOLDFAST, 1, "--shards=1", "--max-hot-jobs=1000"))
+        caller = Caller(nodes)
+        keyed = caller.lease("keys", dedup_key="k", dedup_scope=v1.DEDUP_SCOPE_DONE)
+        caller.call("Release", leases=[keyed], mode=v1.RELEASE_MODE_FAIL, delay=HOUR)
+        olds = [old for _ in range(4) for old in add_buried(caller, 1000)][::200]
+        nodes[0].restart().wait_ready()
+        copy = caller.call("EditJob", queue="keys", job_id=keyed.job_id).job_id
+        self.assert_replaced(caller, olds)
+        nodes[0].kill()
+        for restart in nodes[0].start, nodes[0].restart:
+            restart().wait_ready()
+            self.assert_replaced(caller, olds)
+            self.assertEqual(caller.add("keys", dedup_key="k", dedup_scope=v1.DEDUP_SCOPE_DONE),
+                             copy)
+
+    def test_a_log_outlasts_the_leader_but_not_the_node_that_got_it(self) -> None:
+        nodes = self.enterContext(Nodes(HOLDFAST, 3, "--shards=1"))
+        lead(nodes[0], 1)
+        worker, reader = Caller([nodes[1]]), Caller([nodes[2]])
+        lease = Caller([nodes[0]]).lease("mail")
+        worker.call("Touch", leases=[lease], log="first")
+        nodes[0].kill()
+        wait_until(lambda: log_of(reader, lease) == "first")
+        nodes[0].start().wait_ready()
+        nodes[1].kill()
+        self.assertEqual(log_of(reader, lease), "")
+        nodes[1].start().wait_ready()
+        self.assertEqual(log_of(worker, lease), "")
+        worker.call("Touch", leases=[lease], log="second")
+        wait_until(lambda: log_of(reader, lease) == "second")
+
+    def test_level_7_has_logs_but_rejects_an_edit_until_the_upgrade(self) -> None:
+        folder = self.enterContext(temporary_folder())
+        run("tar", "-xf", "tests/data/level7/killed.tar.xz", "-C", folder)
+        node = self.enterContext(Node(HOLDFAST, data_dir=f"{folder}/1"))
+        caller = Caller([node])
+        lease = caller.lease("edits")
+        caller.call("Touch", leases=[lease], log="line")
+        self.assertEqual(log_of(caller, lease), "line")
+        caller.call("Bury", leases=[lease])
+        request = v1.EditJobRequest(queue="edits", job_id=lease.job_id, request_id="once")
+        with self.assertRaises(grpc.RpcError) as caught:
+            node.stubs[0].EditJob(request, timeout=PATIENCE_S)
+        self.assertEqual(caught.exception.code(), grpc.StatusCode.FAILED_PRECONDITION)
+        self.assertRegex(node.cli("jobs", "edit", lease.job_id, "--body", "x", codes=[1]).stderr,
+                         "feature level 8.*holdfast cluster upgrade")
+        self.assertEqual(caller.peek(lease.job_id).state, v1.JOB_STATE_BURIED)
+        self.assertEqual(node.ask("workflows", "edits")["workflows"], [])
+        node.cli("cluster", "upgrade", "--yes")
+        copy = node.stubs[0].EditJob(request, timeout=PATIENCE_S).job_id
+        self.assertEqual(caller.take("edits").id, copy)
+
+
+if __name__ == "__main__":
+    unittest.main()
