@@ -4,7 +4,10 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:client_worker_test"],
-    test_deps = ["//base/testing:wall_clock"],
+    test_deps = [
+        "//base/testing",
+        "//base/testing:wall_clock",
+    ],
     unit = "daemon",
     deps = [
         "//base",

@@ -12,6 +12,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/grpc_deadline.h"
 #include "base/printable.h"
+#include "client/doubt.h"
 #include "client/endpoint_list.h"
 #include "client/hook.h"
 #include "client/joint_calls.h"
@@ -220,14 +221,26 @@ std::optional<absl::Status> Client::TryLeader(MonotonicTime deadline, const Atte
 absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt& plain_attempt,
                            const Routing& routing) {
   if (!status_.ok()) return status_;
+  bool is_in_doubt = false;
   const Attempt attempt = [&](const Node& node, grpc::ClientContext* context) {
     warnings_.AskToReject(context);
     grpc::Status status = plain_attempt(node, context);
+    is_in_doubt |= LeavesDoubt(FromGrpc(status));
     // An attempt on a kept stream makes no call, so it has no headers.
     if (!status.ok() || routing.key == nullptr || context->c_call() == nullptr) return status;
     if (const auto hint = ReadHint(*context)) routes_->Learn(routing.key(hint->shards), *hint);
     return status;
   };
+  absl::Status status = TryNodes(deadline, repeat, attempt, routing);
+  if (!is_in_doubt || !PrecedesRequestId(status) || routing.request == nullptr ||
+      OnlyReads(std::string(routing.request->GetTypeName()))) {
+    return status;
+  }
+  return FromGrpc(UnknownDespite(status));
+}
+
+absl::Status Client::TryNodes(MonotonicTime deadline, Repeat repeat, const Attempt& attempt,
+                              const Routing& routing) {
   absl::Duration pause = kPauseMin;
   absl::Status answer;  // what came of the last attempt that reached a node
   // Routed requests can always be repeated.

@@ -8,7 +8,9 @@
 // repeated until the deadline: at the other nodes first, then with growing pauses. A request that
 // has a request_id field and none set gets one, so that a retry cannot do its work twice; the
 // cluster remembers it for as long as a retry may come, or until a later call releases it
-// (id_slot.h). Methods without that field do no harm when they are repeated.
+// (id_slot.h). Methods without that field do no harm when they are repeated. If an attempt may
+// have changed something, and a node rejects its retry without looking up the id (doubt.h), the
+// error is UNKNOWN with the reason OUTCOME_UNKNOWN.
 //
 // Leaders. If the nodes advertise their addresses, enqueues, reserves and settlements go straight
 // to the leader of their queue (routes.h). After a failure there, they use the endpoints again.
@@ -324,6 +326,9 @@ class Client {
   }
   absl::Status Retry(MonotonicTime deadline, Repeat repeat, const Attempt& plain_attempt,
                      const Routing& routing);
+  // Returns the error that explains most, which may describe only one of the attempts.
+  absl::Status TryNodes(MonotonicTime deadline, Repeat repeat, const Attempt& attempt,
+                        const Routing& routing);
   // One attempt at the leader, if one is known. nullopt: none is.
   std::optional<absl::Status> TryLeader(MonotonicTime deadline, const Attempt& attempt,
                                         const Routing& routing);

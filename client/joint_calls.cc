@@ -6,9 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "client/client.h"
+#include "client/doubt.h"
 #include "client/failure_reason.h"
 #include "client/id_slot.h"
 #include "client/status.h"
@@ -21,13 +20,6 @@ bool RefusesContent(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsUnimplemented(status) ||
          absl::IsFailedPrecondition(status) || absl::IsOutOfRange(status) ||
          (absl::IsResourceExhausted(status) && !IsPassing(status));
-}
-
-// Whether every node refuses the request, so that no earlier attempt can have run. Of the rules for
-// fields, only the size of a body differs between nodes.
-bool IsInvalidEverywhere(const absl::Status& status) {
-  return DetailsOf(status).reason == "INVALID_FIELD" &&
-         !absl::StrContains(status.message(), "body");
 }
 
 absl::Status AnswerLacksResult() { return absl::InternalError("the answer has no result"); }
@@ -43,43 +35,25 @@ absl::StatusOr<EnqueuedJob> EnqueuedJobOf(const v1::EnqueueResult& result) {
 template <class Response, class Request, class Method>
 std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Method method,
                                                             Request request) {
-  bool is_in_doubt = false;  // about an attempt before the last
-  grpc::Status last;
+  bool is_in_doubt = false;
   absl::StatusOr<Response> answer = client_->Invoke<Response>(
       &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
         if constexpr (std::is_same_v<Request, v1::EnqueueRequest>) {
-          if (callers == 1) {
-            is_in_doubt |= last.error_code() == grpc::UNKNOWN;
-            last = lone_.Send(node, context, request, response, &is_in_doubt);
-            return last;
-          }
+          if (callers == 1) return lone_.Send(node, context, request, response);
         }
-        is_in_doubt |= !last.ok() && !NothingWasDone(FromGrpc(last));
-        last = (node.holdfast()->*method)(context, request, response);
+        grpc::Status last = (node.holdfast()->*method)(context, request, response);
+        is_in_doubt |= LeavesDoubt(FromGrpc(last));
         if (last.ok() || callers == 1 || is_in_doubt) return last;
         // The jobs may fit one by one, but never together. This code ends the retries.
         if (DetailsOf(FromGrpc(last)).reason != "IDENTITY_LIMIT") return last;
         return grpc::Status(grpc::INVALID_ARGUMENT, last.error_message(), last.error_details());
       });
-  // A node checks its limits before the request id, and the lost attempt may have filled one.
-  if (std::is_same_v<Request, v1::EnqueueRequest> && is_in_doubt && callers == 1 &&
-      absl::IsResourceExhausted(answer.status()) && IsPassing(answer.status())) {
-    return absl::UnknownError(
-        absl::StrCat("the job may have been added: its response was lost, and its retry was "
-                     "rejected: ",
-                     answer.status().message()));
-  }
   if (callers == 1 || !RefusesContent(answer.status())) return answer;
   // Invoke gives back the jobs of a Reserve that is in doubt.
   if (std::is_same_v<Request, v1::ReserveRequest>) return std::nullopt;
-  // Without a reason, the error is not the server's, and the outcome is unknown.
-  if (DetailsOf(answer.status()).reason.empty()) return answer;
-  if (!is_in_doubt || IsInvalidEverywhere(answer.status())) return std::nullopt;
   // Calls with new request ids could do the work twice.
-  return absl::UnknownError(
-      absl::StrCat("the answer to a call that several threads shared was lost, and its retry was "
-                   "refused: ",
-                   answer.status().message()));
+  if (LeavesDoubt(answer.status())) return answer;
+  return std::nullopt;
 }
 
 std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string& queue,

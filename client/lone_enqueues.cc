@@ -7,6 +7,9 @@
 #include <optional>
 #include <utility>
 
+#include "client/doubt.h"
+#include "client/status.h"
+
 namespace holdfast {
 namespace {
 
@@ -21,16 +24,16 @@ absl::Duration TimeLeftOfAttempt(const grpc::ClientContext& context) {
 }  // namespace
 
 grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
-                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response,
-                                bool* is_in_doubt) {
+                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response) {
   const MonotonicTime now = MonotonicTime::Now();
   Streams taken = Take(node, request.queue(), now);
   std::optional<grpc::Status> status;
+  bool is_lost = false;
   if (!taken.empty()) {
     const absl::Duration patience = std::min(limits_.silence_max, TimeLeftOfAttempt(*context) / 2);
     status = taken.front().Send(request, now + patience, response);
     if (!status.has_value()) {
-      *is_in_doubt = true;
+      is_lost = true;
       taken.clear();
       const absl::MutexLock lock(&mutex_);
       --streams_;
@@ -38,6 +41,11 @@ grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
     }
   }
   if (!status.has_value()) status = node.holdfast()->Enqueue(context, request, response);
+  if (is_lost && !status->ok()) {
+    if (const absl::Status error = FromGrpc(*status); !LeavesDoubt(error)) {
+      status = UnknownDespite(error);
+    }
+  }
   const absl::MutexLock lock(&mutex_);
   streak_ = status->ok() ? streak_ + 1 : 0;
   idle_.splice(idle_.begin(), taken);

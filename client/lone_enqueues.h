@@ -42,11 +42,10 @@ class LoneEnqueues {
   explicit LoneEnqueues(const LoneEnqueueLimits& limits = {}) : limits_(limits) {}
 
   // One attempt of Enqueue. On a stream, `context` only gives the deadline and gets no call.
-  // Sets `*is_in_doubt` if a stream may have added the job, and a call has repeated it.
+  // UNKNOWN: also if a stream may have added the job, and the call that repeated it did nothing.
   // REQUIRES: the request has an id, and suits KeptStream::Send.
   grpc::Status Send(const Node& node, grpc::ClientContext* context,
-                    const v1::EnqueueRequest& request, v1::EnqueueResponse* response,
-                    bool* is_in_doubt);
+                    const v1::EnqueueRequest& request, v1::EnqueueResponse* response);
 
  private:
   using Streams = std::list<KeptStream>;

@@ -98,9 +98,7 @@ class LoneEnqueuesTest : public ::testing::Test {
     request.set_request_id(id);
     grpc::ClientContext context;
     context.set_deadline(GrpcDeadline(absl::Minutes(2)));
-    bool is_in_doubt = false;
-    return FromGrpc(
-        lone_->Send(node == nullptr ? node_ : *node, &context, request, &response_, &is_in_doubt));
+    return FromGrpc(lone_->Send(node == nullptr ? node_ : *node, &context, request, &response_));
   }
 
   TwoWayNode server_;
