@@ -147,6 +147,32 @@ TEST_F(Borrowing, AnIdleQueueLeavesTheRoomToAnother) {
   EXPECT_EQ(Hot(Fill(1, 100)), 100);
 }
 
+TEST_F(Borrowing, APurgedQueueLeavesTheRoomToAnother) {
+  const std::vector<JobId> purged = Fill(0, 100);
+  ASSERT_EQ(Hot(purged), 100);
+  const std::string queue = node_.QueueIn(0);
+  const auto purge = node_.Execute(PurgeQueueCommand{.queue = queue});
+  ASSERT_EQ(node_.Await(purge).outcome.code, OutcomeCode::kOk);
+  node_.Flush();
+  EXPECT_EQ(Hot(purged), 0);
+  EXPECT_EQ(node_.shard(0).machine().totals().hot_jobs, 0u);
+  EXPECT_EQ(Hot(Fill(1, 100)), 100);
+}
+
+TEST_F(Borrowing, GoesOnWithTheJobsThatFollowAPurge) {
+  const std::vector<JobId> purged = Fill(0, 100);
+  const std::string queue = node_.QueueIn(0);
+  const auto purge = node_.Execute(PurgeQueueCommand{.queue = queue});
+  ASSERT_EQ(node_.Await(purge).outcome.code, OutcomeCode::kOk);
+  const std::vector<JobId> later = Fill(0, 100);
+  EXPECT_EQ(Hot(purged), 0);
+  EXPECT_EQ(Hot(later), 100);
+  const uint64_t hash = node_.shard(0).machine().StateHash();
+  node_.Crash();
+  ASSERT_TRUE(node_.StartFollowing().ok());
+  EXPECT_EQ(node_.shard(0).machine().StateHash(), hash);
+}
+
 TEST(Flushing, GivesTheMemoryBack) {
   TestNode node({});
   node.Start();

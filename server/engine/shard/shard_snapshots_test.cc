@@ -146,6 +146,53 @@ TEST(StateTransfer, AWaitingReserveHearsOfJobsThatCameWithTheState) {
   EXPECT_EQ(offer->outcome.code, OutcomeCode::kOk);
 }
 
+// Flushes 100 jobs, each in its own group. Returns the number of the shard's jobs in memory.
+uint64_t AskForALoan(TestNode& node, uint32_t shard, const std::string& prefix) {
+  node.OnLoop([&] { node.shard(shard).RaiseTo(kNewestLevel); });
+  node.events().RunUntilIdle();
+  for (int i = 0; i < 100; ++i) {
+    const std::string group = absl::StrCat(prefix, i);
+    JobSpec spec;
+    spec.group = group;
+    node.Enqueued(node.Enqueue(node.QueueIn(shard), "x", spec));
+  }
+  node.BeginFlush(shard);
+  EXPECT_TRUE(node.EndFlush().ok());
+  node.events().RunUntilIdle();
+  return node.shard(shard).machine().totals().hot_jobs;
+}
+
+TEST(StateTransfer, AStateCarriesLentJobsAndEndsTheReceiversLoan) {
+  TestNode::Options options = {.shards = 2, .node_hot_jobs_max = 300};
+  options.machine.window_jobs_max = 8;
+  options.machine.window_jobs_low = 4;
+  options.machine.hot_jobs_max = 16;
+  TestNode from(options);
+  from.Start();
+  ASSERT_EQ(AskForALoan(from, 0, "sent "), 100u);
+  const PinResult state = Pin(from);
+  ASSERT_TRUE(state.ok());
+
+  TestNode to(options);
+  to.Start();
+  ASSERT_EQ(AskForALoan(to, 0, "replaced "), 100u);
+  StopLeading(to);
+  ASSERT_EQ(Install(to, **state, CopyTo(to, **state)), absl::OkStatus());
+  to.shard().machine().CheckInvariants();
+  EXPECT_EQ(to.shard().machine().StateHash(), from.shard().machine().StateHash());
+  EXPECT_LE(to.shard().machine().totals().hot_jobs, 16u);
+  // The node's next flush finds the room unused.
+  to.OnLoop([&] { to.shard().Flushed(); });
+  EXPECT_EQ(AskForALoan(to, 1, "other "), 100u);
+
+  to.log().ResetTo((*state)->applied().position);
+  to.OnLoop([&] { to.log().Lead(); });
+  for (int i = 0; i < 100; ++i) {
+    const auto reserve = to.Reserve(to.QueueIn(0), absl::ZeroDuration());
+    ASSERT_EQ(to.Await(reserve).outcome.grants.size(), 1u) << i;
+  }
+}
+
 TEST(StateTransfer, TheReceiverHasTheSendersStateInThePlaceOfItsOwnAndGoesOnFromIt) {
   TestNode from({});
   from.Start();
