@@ -32,6 +32,11 @@ void CollectCommandNames(const CLI::App& command, const std::string& path,
     if (is_inherited || option->get_group().empty()) continue;  // without a group, it is hidden
     for (const std::string& name : option->get_lnames()) names.flags.push_back("--" + name);
   }
+  // cli/flags/queue_forms.h gives this flag to each command with an argument of that name.
+  if (command.get_option_no_throw("queue") != nullptr &&
+      command.get_option_no_throw("--queue") == nullptr) {
+    names.flags.emplace_back("--queue");
+  }
   names.flags.insert(names.flags.end(), inherited.begin(), inherited.end());
   if (std::optional<std::vector<std::string>> own = FlagsOfOwnParser(path)) {
     names.flags = *std::move(own);

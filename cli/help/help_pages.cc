@@ -99,7 +99,7 @@ std::string GlobalFlagNames(const CLI::App& app) {
   std::string text;
   std::string line = "Global flags:";
   for (const CLI::Option* const option : app.get_options()) {
-    if (option == app.get_help_ptr()) continue;
+    if (option == app.get_help_ptr() || option->get_group().empty()) continue;
     const std::string name = option->get_name();
     if (line.size() + 1 + name.size() > kOverviewColumnsMax) {
       absl::StrAppend(&text, line, "\n");

@@ -125,6 +125,7 @@ class SuggestionTest(unittest.TestCase):
             "queue list --json": "--format json",
             "queue show mail --stael": "--stale",
             "schedule set poll --queu feeds --every 5m": "--queue",
+            "jobs list --qeue mail": "--queue",
             "--verison": "--version",
             "--tsl queue list": "--tls",
             "work mail --paralel 4 -- true": "--parallel",
