@@ -4,8 +4,7 @@ import pathlib
 import re
 import unittest
 
-# By the README's name for a client: its column in docs/performance.md.
-_COLUMNS = {"C++ library": "library", "light client": "light", "gRPC stubs": "stubs"}
+_TABLES = ("library", "workflows")  # by their first column
 
 
 def section(path: str, heading: str) -> str:
@@ -21,42 +20,33 @@ def rows(text: str, first_column: str) -> list[dict[str, str]]:
     return [dict(zip(header, line, strict=True)) for line in lines]
 
 
-def rate(cell: str) -> int:
-    return int(re.sub("[*,]", "", cell) or 0)
-
-
-def fastest(cells: dict[str, str]) -> str:
-    return max(cells, key=lambda system: rate(cells[system]))
+def ratios(text: str, first_column: str) -> dict[tuple[str, str], dict[str, str]]:
+    return {(row.pop(first_column), row.pop("beside")): row for row in rows(text, first_column)}
 
 
 class SpeedTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.shown = {(row.pop("scenario"), row.pop("Holdfast's client")): row
-                      for row in rows(section("README.md", "Speed"), "scenario")}
-        text = section("docs/performance.md", "Beside other systems")
-        self.measured = {row.pop("one node"): row for row in rows(text, "one node")}
+        self.readme = section("README.md", "Speed")
+        self.manual = section("docs/performance.md", "Beside other libraries")
 
-    def test_each_cell_is_the_measured_one(self) -> None:
-        for (scenario, client), cells in self.shown.items():
-            measured = self.measured[scenario]
-            for system, cell in cells.items():
-                column = _COLUMNS[client] if system == "Holdfast" else system
-                self.assertEqual(cell.strip("*"), measured[column], (system, scenario))
+    def test_each_measured_pair_is_shown_with_its_own_figures(self) -> None:
+        for table in _TABLES:
+            shown, measured = ratios(self.readme, table), ratios(self.manual, table)
+            self.assertEqual(shown.keys(), measured.keys())
+            for pair, cells in shown.items():
+                self.assertEqual(cells, {load: measured[pair][load] for load in cells}, pair)
 
-    def test_the_range_of_the_library_covers_all_measured_rows(self) -> None:
-        ratios = [rate(row["library"]) / rate(row["Redis"])
-                  for row in self.measured.values() if row["library"]]
-        self.assertIn(f"reaches {min(ratios):.1f} to {max(ratios):.1f} times",
-                      section("README.md", "Speed"))
+    def test_the_closest_result_of_each_pair_is_shown(self) -> None:
+        for table in _TABLES:
+            shown = ratios(self.readme, table)
+            for pair, cells in ratios(self.manual, table).items():
+                self.assertEqual(min(map(float, shown[pair].values())),
+                                 min(map(float, cells.values())), pair)
 
-    def test_only_the_fastest_of_a_row_is_bold(self) -> None:
-        for key, cells in self.shown.items():
-            bold = [system for system, cell in cells.items() if cell.startswith("**")]
-            self.assertEqual(bold, [fastest(cells)], key)
-
-    def test_holdfast_wins_a_row_and_loses_a_row(self) -> None:
-        won = {fastest(cells) == "Holdfast" for cells in self.shown.values()}
-        self.assertEqual(won, {True, False})
+    def test_the_least_lead_with_many_jobs_is_the_measured_one(self) -> None:
+        least = min(float(cell) for cells in ratios(self.manual, "library").values()
+                    for load, cell in cells.items() if "64" in load)
+        self.assertIn(f"at least {int(least)} times", self.readme)
 
     def test_the_pause_of_a_failover_is_the_measured_one(self) -> None:
         readme = pathlib.Path("README.md").read_text(encoding="utf-8")
