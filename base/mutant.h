@@ -371,6 +371,9 @@ enum class Mutant : uint16_t {
   kReleasedJobPassesGroup,  // a released job keeps the place of its id in its group
   // Edits.
   kEditKeepsOldJob,  // an edit leaves two jobs
+  // The limit on a group's jobs.
+  kOwnCapIgnored,        // the queue's group_max_jobs applies despite an override
+  kFullGroupBlocksLane,  // an outbox entry waits for room in its group
   kCount,
 };
 

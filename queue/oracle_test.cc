@@ -46,6 +46,8 @@ constexpr const char* kRareRules[] = {
     "edit",
     "ended parent goes on to its own",
     "ended root is released",
+    "full group rejects a job",
+    "job arrives in a full group",
     "job goes to the back",
     "job goes to the back of its group",
     "job is set aside",

@@ -114,6 +114,9 @@ void ApplyReview::AddGroups(const YamlNode& groups, const std::string& queue,
     if (!before.has_max_rate() || before.max_rate().jobs() != 0) {
       AddZeroLimit(section.Find("max-rate"), queue);
     }
+    if (!before.has_max_jobs() || before.max_jobs() != 0) {
+      AddZeroLimit(section.Find("max-jobs"), queue);
+    }
     const YamlNode* const limit = section.Find("max-reserved");
     v1::GroupOverrides after;
     if (limit == nullptr || !ParseReservedOverride(limit->text, &after).ok()) continue;

@@ -36,12 +36,13 @@ absl::StatusOr<v1::GroupOverrides> ReadGroupSection(const YamlNode& section,
   request.set_group(section.key);
   const FileKey burst_key = {"burst", "overrides.max_rate.burst"};
   RETURN_IF_ERROR(ReadFileKeys(section, {burst_key, FileKey{"paused", "overrides.paused"}},
-                               {"max-reserved", "max-rate"}, &request));
+                               {"max-reserved", "max-rate", "max-jobs"}, &request));
   v1::GroupOverrides& overrides = *request.mutable_overrides();
   const uint32_t burst = overrides.max_rate().burst();
   overrides.clear_max_rate();
   RETURN_IF_ERROR(ReadOverrideKey(section.Find("max-reserved"), ParseReservedOverride, &overrides));
   RETURN_IF_ERROR(ReadOverrideKey(section.Find("max-rate"), ParseRateOverride, &overrides));
+  RETURN_IF_ERROR(ReadOverrideKey(section.Find("max-jobs"), ParseJobsOverride, &overrides));
   if (const YamlNode* const node = section.Find("burst")) {
     if (overrides.max_rate().jobs() == 0) return node->Error("needs max-rate");
     overrides.mutable_max_rate()->set_burst(burst);
@@ -50,7 +51,8 @@ absl::StatusOr<v1::GroupOverrides> ReadGroupSection(const YamlNode& section,
   if (const Violation violation = ToCommand(request, &command)) {
     return FileErrorOf(*violation, section,
                        {FileKey{"max-reserved", "overrides.max_reserved"},
-                        FileKey{"max-rate", "overrides.max_rate"}, burst_key});
+                        FileKey{"max-rate", "overrides.max_rate"},
+                        FileKey{"max-jobs", "overrides.max_jobs"}, burst_key});
   }
   v1::GroupOverrides result;
   FillOverrides(std::get<UpdateGroupCommand>(command.body).overrides, &result);
@@ -65,22 +67,25 @@ YamlNode WriteGroupSection(const v1::GroupOverrides& overrides) {
   if (overrides.has_max_reserved()) add("max-reserved", absl::StrCat(overrides.max_reserved()));
   if (overrides.has_max_rate()) add("max-rate", FileValueOf(overrides, {"max-rate", "max_rate"}));
   if (overrides.max_rate().burst() > 1) add("burst", absl::StrCat(overrides.max_rate().burst()));
+  if (overrides.has_max_jobs()) add("max-jobs", absl::StrCat(overrides.max_jobs()));
   if (overrides.paused()) add("paused", "true");
   return section;
 }
 
 bool OverridesAnything(const v1::GroupOverrides& overrides) {
-  return overrides.has_max_reserved() || overrides.has_max_rate() || overrides.paused();
+  return overrides.has_max_reserved() || overrides.has_max_rate() || overrides.has_max_jobs() ||
+         overrides.paused();
 }
 
 // The step's call names only the fields that differ. Without differences, it has no call.
 ApplyStep GroupStepBetween(const v1::GroupOverrides& stored, v1::UpdateGroupRequest request) {
-  ApplyStep step = {.kind = ApplyStep::Kind::kGroup,
-                    .queue = request.queue(),
-                    .name = request.group(),
-                    .differences = DiffSections(WriteGroupSection(stored),
-                                                WriteGroupSection(request.overrides())),
-                    .level = kLevelOfGroupOverrides};
+  ApplyStep step = {
+      .kind = ApplyStep::Kind::kGroup,
+      .queue = request.queue(),
+      .name = request.group(),
+      .differences =
+          DiffSections(WriteGroupSection(stored), WriteGroupSection(request.overrides())),
+      .level = request.overrides().has_max_jobs() ? kLevelOfGroupCaps : kLevelOfGroupOverrides};
   if (step.differences.empty()) return step;
   if (!OverridesAnything(stored)) step.action = ApplyStep::Action::kCreate;
   std::set<std::string> paths;

@@ -12,6 +12,7 @@ holdfast_package(
         "//base:pure",
         "//cli",
         "//client",
+        "//proto/google/rpc",
         "//proto/holdfast/backup/v1:backup",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/push/v1:push",

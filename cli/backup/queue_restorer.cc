@@ -9,8 +9,10 @@
 #include "absl/time/time.h"
 #include "base/status_macros.h"
 #include "cli/backup/restored_spec.h"
+#include "cli/flags/node_checks.h"
 #include "client/duration.h"
 #include "client/status.h"
+#include "google/rpc/error_details.pb.h"
 #include "proto/holdfast/manage/v1/waits.pb.h"
 #include "queue/model/command.h"
 #include "queue/model/job_views.h"
@@ -120,6 +122,13 @@ absl::Status CheckNodeKnowsLevel7(const std::string& queue, const char* feature,
                    "Upgrade all nodes, then run holdfast cluster upgrade"));
 }
 
+bool IsRejectionByFullGroup(const google::rpc::Status& error) {
+  google::rpc::ErrorInfo info;
+  return std::any_of(error.details().begin(), error.details().end(), [&info](const auto& detail) {
+    return detail.UnpackTo(&info) && info.metadata().contains("group");
+  });
+}
+
 // A kicked job that its batch has counted as failed would be pending in the restored one. And the
 // cancel of a restored batch would delete the buried jobs that the original's has spared.
 bool RejoinsBatch(const Job& job, const BatchRow& batch) {
@@ -156,6 +165,11 @@ absl::Status QueueRestorer::FindOverriddenGroups(Target* target) {
   return absl::OkStatus();
 }
 
+absl::Status QueueRestorer::RequireGroupCaps() {
+  if (std::exchange(knows_group_caps_, true)) return absl::OkStatus();
+  return CheckNodeKnowsField("holdfast.v1.Queue.group_max_jobs", "--group-max-jobs", client_);
+}
+
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.push != nullptr) push_queues_.insert(queue.name);
   if (!names_.contains(queue.name)) return absl::OkStatus();
@@ -169,6 +183,7 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.options.group_balance != 0) {
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "uses --group-balance", client_));
   }
+  if (queue.options.group_max_jobs != 0) RETURN_IF_ERROR(RequireGroupCaps());
   const bool has_overrides = queue.groups->overridden.groups > 0;
   if (has_overrides) {
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "has a group with overrides", client_));
@@ -217,6 +232,7 @@ absl::Status QueueRestorer::OnGroup(const GroupRecord& group) {
       target->second->overridden_groups.contains(group.name)) {
     return absl::OkStatus();
   }
+  if (group.state.overrides->max_jobs.has_value()) RETURN_IF_ERROR(RequireGroupCaps());
   v1::UpdateGroupRequest request;
   request.set_queue(target->second->request.queue());
   request.set_group(group.name);
@@ -439,6 +455,7 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
     RETURN_IF_ERROR(SendAll());
   }
   if (batch != target->batch) RETURN_IF_ERROR(Send(target));
+  if (target->full_groups.contains(spec.group())) return absl::OkStatus();
   target->batch = batch;
   *target->request.add_jobs() = std::move(spec);
   const Provenance provenance = ProvenanceOfSaved(view);
@@ -458,12 +475,17 @@ absl::Status QueueRestorer::Send(Target* target) {
   request.clear_batch();
   if (batch != nullptr && batch->accepts_jobs()) batch->Address(&request);
   ASSIGN_OR_RETURN(const v1::EnqueueResponse response, client_->Call(&JobStub::Enqueue, request));
-  request.clear_jobs();
   const std::vector<Losses> losses = std::exchange(target->losses, {});
   absl::Status refusal;
   for (int i = 0; i < response.results_size() && std::cmp_less(i, losses.size()); ++i) {
     const v1::EnqueueResult& result = response.results(i);
-    if (result.has_error()) {
+    if (IsRejectionByFullGroup(result.error())) {
+      target->full_groups.insert(request.jobs(i).group());
+      full_group_.Update(absl::ResourceExhaustedError(absl::StrCat(
+          "jobs of full groups were left out. All others are restored. Raise the limit and restore "
+          "again. In queue ",
+          request.queue(), ": ", result.error().message())));
+    } else if (result.has_error()) {
       refusal.Update(FromRpcStatus(result.error()));
     } else if (result.deduplicated()) {
       ++counts_.restored_before;
@@ -478,6 +500,7 @@ absl::Status QueueRestorer::Send(Target* target) {
       if (batch != nullptr) batch->NoteAdded();
     }
   }
+  request.clear_jobs();
   return refusal;
 }
 
@@ -548,6 +571,8 @@ absl::Status QueueRestorer::Finish() {
             });
   for (const SavedOutboxEntry* entry : entries) RETURN_IF_ERROR(AddOutboxEntry(*entry));
   RETURN_IF_ERROR(SendAll());
+  // The batches stay open for the jobs that the next run adds.
+  RETURN_IF_ERROR(full_group_);
   for (const RestoredBatch& batch : batches_) {
     ASSIGN_OR_RETURN(const RestoredBatch::End end, batch.Finish(client_));
     if (end == RestoredBatch::End::kRestored) ++counts_.batches;

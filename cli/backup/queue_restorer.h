@@ -127,6 +127,7 @@ class QueueRestorer final : public BackupVisitor {
     std::vector<Losses> losses;                         // for each job in the request
     std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
     std::set<std::string> overridden_groups;            // of the running queue
+    std::set<std::string> full_groups;  // their further jobs are left out, to keep their order
   };
   struct SavedOutboxEntry {
     Job job = {};
@@ -160,6 +161,8 @@ class QueueRestorer final : public BackupVisitor {
   // Reads the running queue into its target. False if it does not exist.
   absl::StatusOr<bool> OpenTarget(const std::string& name);
   absl::Status FindOverriddenGroups(Target* target);
+  // An older node would drop a limit on a group's jobs silently.
+  absl::Status RequireGroupCaps();
   // nullptr: the job is in no batch that is restored.
   RestoredBatch* BatchOf(const Job& job) const;
   // False if the running queue has room for a payload of that size while it is empty.
@@ -193,6 +196,8 @@ class QueueRestorer final : public BackupVisitor {
   const std::set<std::string> names_;
   const RestoredRoots roots_;
   Counts counts_;
+  absl::Status full_group_;  // the first rejection by one
+  bool knows_group_caps_ = false;
   RestoreOmissions omissions_;
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;

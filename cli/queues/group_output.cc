@@ -105,6 +105,7 @@ nlohmann::json JobGroupJson(const v1::JobGroup& group) {
   const v1::GroupOverrides& own = group.overrides();
   if (own.has_max_reserved()) out["overrides"]["max_reserved"] = own.max_reserved();
   if (own.has_max_rate()) out["overrides"]["max_rate"] = RateLimitJson(own.max_rate());
+  if (own.has_max_jobs()) out["overrides"]["max_jobs"] = own.max_jobs();
   if (own.paused()) out["overrides"]["paused"] = true;
   return out;
 }
@@ -117,6 +118,10 @@ std::string GroupOverridesText(const v1::GroupOverrides& overrides) {
     parts.push_back("max reserved " + (limit == 0 ? "none" : absl::StrCat(limit)));
   }
   if (overrides.has_max_rate()) parts.push_back("max rate " + RateLimitText(overrides.max_rate()));
+  if (overrides.has_max_jobs()) {
+    const uint64_t limit = overrides.max_jobs();
+    parts.push_back("max jobs " + (limit == 0 ? "none" : absl::StrCat(limit)));
+  }
   return absl::StrJoin(parts, ", ");
 }
 
@@ -126,6 +131,7 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
       {"GROUP", "READY", "DELAYED", "RESERVED", "BURIED", "OLDEST JOB", "AGE", "WAITS FOR"}};
   const bool shows_overrides = std::ranges::any_of(groups, &v1::JobGroup::has_overrides);
   if (shows_overrides) rows.front().emplace_back("OVERRIDES");
+  if (queue.empty()) rows.front().insert(rows.front().begin(), "QUEUE");
   std::string reasons;
   for (const v1::JobGroup& group : groups) {
     const bool has_job = group.oldest_job_id() != 0;
@@ -139,9 +145,11 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
     if (shows_overrides) {
       rows.back().push_back(group.has_overrides() ? GroupOverridesText(group.overrides()) : "-");
     }
+    if (queue.empty()) rows.back().insert(rows.back().begin(), Printable(group.queue()));
     if (!waits) continue;
-    absl::StrAppend(&reasons, "\ngroup ", ShellWord(group.name()), " ",
-                    GroupWaitText(queue, group, now), "\n");
+    absl::StrAppend(&reasons, "\ngroup ", ShellWord(group.name()),
+                    queue.empty() ? " of queue " + ShellWord(group.queue()) : "", " ",
+                    GroupWaitText(queue.empty() ? group.queue() : queue, group, now), "\n");
   }
   return TableText(rows) + reasons;
 }

@@ -19,6 +19,7 @@ nlohmann::json JobGroupJson(const v1::JobGroup& group);
 std::string GroupOverridesText(const v1::GroupOverrides& overrides);
 
 // A table. Below it, each group that waits has the reason and the commands that would free it.
+// If `queue` is empty, each group shows its own.
 std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
                           absl::Time now);
 

@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
@@ -14,8 +16,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "base/shell_command.h"
+#include "base/status_macros.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/limit_words.h"
+#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/queues/group_output.h"
 #include "queue/model/queue_options.h"
@@ -27,6 +31,7 @@ struct OverrideArguments {
   v1::UpdateGroupRequest request;  // has the names, and the limits that were given
   std::optional<uint32_t> burst;
   std::string zero_flag;  // a flag that was given as 0
+  bool all_queues = false;
 };
 
 bool IsOverrideWord(const std::string& text, const char* word) {
@@ -36,6 +41,19 @@ bool IsOverrideWord(const std::string& text, const char* word) {
 absl::Status WrongOverrideValue(const absl::Status& status) {
   return absl::InvalidArgumentError(
       absl::StrCat(status.message(), ". To follow the queue's limit, write inherit"));
+}
+
+// nullopt: the group follows its queue.
+absl::StatusOr<std::optional<uint64_t>> ParseCountOverride(const std::string& text) {
+  if (IsOverrideWord(text, "inherit")) return std::optional<uint64_t>();
+  const bool is_unlimited = IsOverrideWord(text, "none") || IsUnlimitedWord(text);
+  const absl::StatusOr<uint64_t> number = ParseNumber(is_unlimited ? "0" : text);
+  if (!number.ok()) return WrongOverrideValue(number.status());
+  return std::optional(*number);
+}
+
+absl::Status CheckNodeKnowsGroupCaps(Client* client) {
+  return CheckNodeKnowsField("holdfast.v1.GroupOverrides.max_jobs", "a group's --max-jobs", client);
 }
 
 // nullopt after a complaint.
@@ -98,8 +116,13 @@ bool CompleteRateOverride(CliContext* context, std::optional<uint32_t> burst,
 void RunGroupSet(CliContext* context, OverrideArguments arguments) {
   if (!CompleteRateOverride(context, arguments.burst, &arguments.request)) return;
   if (arguments.request.update_mask().paths().empty()) {
-    return context->Misuse(
-        absl::InvalidArgumentError("queue group set needs --max-reserved, --max-rate or --burst"));
+    return context->Misuse(absl::InvalidArgumentError(
+        "queue group set needs --max-reserved, --max-rate, --burst or --max-jobs"));
+  }
+  const auto& paths = arguments.request.update_mask().paths();
+  if (std::find(paths.begin(), paths.end(), "max_jobs") != paths.end()) {
+    const absl::Status known = CheckNodeKnowsGroupCaps(&context->client());
+    if (!known.ok()) return context->Fail(known);
   }
   if (!arguments.zero_flag.empty()) {
     const std::string detail = absl::StrCat(arguments.zero_flag, " 0 removes the limit of group ",
@@ -112,13 +135,117 @@ void RunGroupSet(CliContext* context, OverrideArguments arguments) {
 void RunGroupReset(CliContext* context, OverrideArguments arguments) {
   arguments.request.mutable_update_mask()->add_paths("max_reserved");
   arguments.request.mutable_update_mask()->add_paths("max_rate");
+  // An older node has no such limit, and would reject its path.
+  const absl::Status known = CheckNodeKnowsGroupCaps(&context->client());
+  if (!known.ok() && !absl::IsUnimplemented(known)) return context->Fail(known);
+  if (known.ok()) arguments.request.mutable_update_mask()->add_paths("max_jobs");
   SendGroupUpdate(context, arguments.request);
+}
+
+// The group may have no jobs in a queue just now, and get some later. So a pause goes to every
+// queue that uses groups.
+bool ShouldChangePause(const v1::Queue& queue, const v1::GroupOverrides& wanted) {
+  if (!wanted.paused()) return queue.counts().paused_groups() > 0;
+  return queue.counts().groups() > 0 || queue.group_max_reserved() != 0 ||
+         queue.group_max_jobs() != 0 || queue.group_max_rate().jobs() != 0 || queue.group_runs() ||
+         queue.group_balance() != 0 || queue.group_failure() > v1::GROUP_FAILURE_NEXT;
+}
+
+// An unavailable shard fails the command, but its other queues are still changed.
+std::vector<std::string> FindQueuesToPause(CliContext* context, const v1::GroupOverrides& wanted,
+                                           nlohmann::json* missing_shards) {
+  v1::ListQueuesRequest request;
+  request.set_page_size(1000);
+  request.set_allow_partial(true);
+  std::vector<std::string> names;
+  do {
+    const auto page = context->Call(&v1::Holdfast::Stub::ListQueues, request);
+    if (!page.has_value()) break;
+    for (const v1::Queue& queue : page->queues()) {
+      if (ShouldChangePause(queue, wanted)) names.push_back(queue.name());
+    }
+    for (const uint32_t shard : page->missing_shards()) {
+      if (std::count(missing_shards->begin(), missing_shards->end(), shard) > 0) continue;
+      missing_shards->push_back(shard);
+      context->Fail(absl::UnavailableError(
+          absl::StrCat("shard ", shard, " is unavailable, so its queues were not changed")));
+    }
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  return names;
+}
+
+// False if the group already was as requested. `has_jobs` is set if it has any in this queue.
+absl::StatusOr<bool> ChangePause(const v1::UpdateGroupRequest& update, Client* client,
+                                 bool* has_jobs) {
+  v1::ListGroupsRequest request;
+  request.set_queue(update.queue());
+  request.set_name(update.group());
+  const auto page = client->Call(&v1::Holdfast::Stub::ListGroups, request);
+  if (absl::IsNotFound(page.status())) return false;
+  RETURN_IF_ERROR(page.status());
+  const v1::JobGroup group = page->groups().empty() ? v1::JobGroup() : page->groups(0);
+  *has_jobs |= group.ready() + group.delayed() + group.reserved() + group.buried() > 0;
+  if (group.overrides().paused() == update.overrides().paused()) return false;
+  RETURN_IF_ERROR(client->Call(&v1::Holdfast::Stub::UpdateGroup, update).status());
+  return true;
+}
+
+void PauseInAllQueues(CliContext* context, v1::UpdateGroupRequest request) {
+  const bool pauses = request.overrides().paused();
+  const auto list = [] { return nlohmann::json::array(); };
+  nlohmann::json json = {{"name", request.group()},
+                         {"changed", list()},
+                         {"unchanged", list()},
+                         {"failed", list()},
+                         {"missing_shards", list()}};
+  bool has_jobs = false;
+  for (const std::string& queue :
+       FindQueuesToPause(context, request.overrides(), &json["missing_shards"])) {
+    request.set_queue(queue);
+    const std::string what =
+        absl::StrCat("group ", ShellWord(request.group()), " of queue ", ShellWord(queue));
+    const absl::StatusOr<bool> changed = ChangePause(request, &context->client(), &has_jobs);
+    json[!changed.ok() ? "failed" : *changed ? "changed" : "unchanged"].push_back(queue);
+    if (!changed.ok()) {
+      absl::Status failure(changed.status().code(),
+                           absl::StrCat("could not ", pauses ? "pause " : "resume ", what, ": ",
+                                        changed.status().message()));
+      changed.status().ForEachPayload(
+          [&failure](auto url, const auto& payload) { failure.SetPayload(url, payload); });
+      context->Fail(failure);
+    } else if (*changed || pauses) {
+      context->Say(what + (!pauses ? ": resumed" : *changed ? ": paused" : ": already paused"));
+    }
+  }
+  if (context->json()) context->PrintJson(json);
+  if (context->exit_code() != kExitOk) return;
+  if (pauses && json["changed"].empty() && json["unchanged"].empty()) {
+    context->Fail(
+        absl::NotFoundError("no queue that you may inspect uses groups, so nothing was paused"));
+  } else if (pauses) {
+    std::fputs(has_jobs
+                   ? "holdfast: the pause does not cover queues that start to use groups later\n"
+                   : "holdfast: the group has no jobs. If you expected some, check its name\n",
+               stderr);
+  } else if (json["changed"].empty()) {
+    context->Say(absl::StrCat("group ", ShellWord(request.group()), " is not paused in any queue"));
+  }
 }
 
 template <bool kPaused>
 void RunGroupPause(CliContext* context, OverrideArguments arguments) {
   arguments.request.mutable_overrides()->set_paused(kPaused);
   arguments.request.mutable_update_mask()->add_paths("paused");
+  v1::UpdateGroupRequest& request = arguments.request;
+  if (request.queue().empty() || request.group().empty() != arguments.all_queues) {
+    return context->Misuse(absl::InvalidArgumentError(
+        "a queue and a group are required, or --all-queues and only a group"));
+  }
+  if (arguments.all_queues) {
+    request.set_group(request.queue());
+    return PauseInAllQueues(context, std::move(request));
+  }
   const std::optional<v1::JobGroup> group = SendGroupUpdate(context, arguments.request);
   // The node accepts any name, so a typo would otherwise look like a success.
   if (group && group->ready() + group->delayed() + group->reserved() + group->buried() == 0) {
@@ -144,11 +271,14 @@ CLI::Option* AddOverrideFlag(CLI::App* command, const char* flag, const char* pa
 }  // namespace
 
 absl::Status ParseReservedOverride(const std::string& text, v1::GroupOverrides* overrides) {
-  if (IsOverrideWord(text, "inherit")) return absl::OkStatus();
-  const bool is_unlimited = IsOverrideWord(text, "none") || IsUnlimitedWord(text);
-  const absl::StatusOr<uint64_t> number = ParseNumber(is_unlimited ? "0" : text);
-  if (!number.ok()) return WrongOverrideValue(number.status());
-  overrides->set_max_reserved(*number);
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> limit, ParseCountOverride(text));
+  if (limit.has_value()) overrides->set_max_reserved(*limit);
+  return absl::OkStatus();
+}
+
+absl::Status ParseJobsOverride(const std::string& text, v1::GroupOverrides* overrides) {
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> limit, ParseCountOverride(text));
+  if (limit.has_value()) overrides->set_max_jobs(*limit);
   return absl::OkStatus();
 }
 
@@ -191,10 +321,19 @@ void AddOverrideCommands(CLI::App* queue, CliContext* context) {
   set->add_option("--burst", arguments->burst,
                   "Jobs that --max-rate allows at once after a quiet time; default 1")
       ->check(CLI::Range(1u, kRateJobsMax));
+  AddOverrideFlag(set, "--max-jobs", "max_jobs", ParseJobsOverride, arguments.get())
+      ->description("Maximum number of jobs, or unlimited; inherit: the queue's --group-max-jobs")
+      ->type_name("N");
   add("reset", "Makes a group follow the queue's limits again; a pause stays", RunGroupReset);
-  add("pause", "Stops handing out a group's jobs; producers can still enqueue",
-      RunGroupPause<true>);
-  add("resume", "Ends a group's pause", RunGroupPause<false>);
+  for (CLI::App* const command :
+       {add("pause", "Stops handing out a group's jobs; producers can still enqueue",
+            RunGroupPause<true>),
+        add("resume", "Ends a group's pause", RunGroupPause<false>)}) {
+    command->get_option("queue")->required(false)->description(
+        "Queue; leave it out with --all-queues");
+    command->get_option("group")->required(false);
+    command->add_flag("--all-queues", arguments->all_queues, "In every queue that uses groups");
+  }
 }
 
 }  // namespace holdfast

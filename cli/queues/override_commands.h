@@ -17,6 +17,7 @@ void AddOverrideCommands(CLI::App* queue, CliContext* context);
 // These set one limit from the value of its flag. "unlimited", "none" and "0" mean no limit.
 // "inherit" leaves the field unset, so that the queue's option applies.
 absl::Status ParseReservedOverride(const std::string& text, v1::GroupOverrides* overrides);
+absl::Status ParseJobsOverride(const std::string& text, v1::GroupOverrides* overrides);
 absl::Status ParseRateOverride(const std::string& text, v1::GroupOverrides* overrides);
 
 }  // namespace holdfast

@@ -41,6 +41,8 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 		return newInUpdateQueueRequest(m, known)
 	case *holdfastv1.ListGroupsRequest:
 		return newInListGroupsRequest(m, known)
+	case *holdfastv1.UpdateGroupRequest:
+		return newInUpdateGroupRequest(m, known)
 	case *pushv1.UpdatePushRequest:
 		return newInUpdatePushRequest(m, known)
 	case *pushv1.PutSubscriberRequest:
@@ -331,6 +333,9 @@ func newInQueue(
 	if known < 7 && m.GetGroupBalance() != 0 {
 		return "GroupBalance", 7
 	}
+	if known < 8 && m.GetGroupMaxJobs() != 0 {
+		return "GroupMaxJobs", 8
+	}
 	return "", 0
 }
 
@@ -342,6 +347,33 @@ func newInListGroupsRequest(
 	}
 	if known < 7 && m.OnlyOverridden {
 		return "OnlyOverridden", 7
+	}
+	if known < 8 && m.Order > 1 {
+		return "an order of groups", 8
+	}
+	return "", 0
+}
+
+func newInUpdateGroupRequest(
+	m *holdfastv1.UpdateGroupRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if name, level := newInGroupOverrides(m.Overrides, known); level > 0 {
+		return name, level
+	}
+	return "", 0
+}
+
+func newInGroupOverrides(
+	m *holdfastv1.GroupOverrides, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 8 && m.GetMaxJobs() != 0 {
+		return "a group's MaxJobs", 8
 	}
 	return "", 0
 }

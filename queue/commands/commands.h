@@ -92,9 +92,20 @@ bool IsValidSpec(const JobSpec& spec);
 // Which of its queue's caps apply to a new job.
 enum class Caps : uint8_t {
   kAll,
-  kJobsOnly,  // it becomes Job::is_oversized
+  kQueueOnly,  // not that of its group
+  kJobsOnly,   // only the queue's max_jobs; it becomes Job::is_oversized
   kNone,
 };
+// The jobs that a group has, and its limit on them.
+struct GroupRoom {
+  uint64_t jobs = 0;
+  uint64_t limit = 0;  // 0: none
+
+  bool is_full() const { return limit != 0 && jobs >= limit; }
+};
+// For a new job that replaces `leaving`, which may be nullptr. No limit applies if both have the
+// same group. REQUIRES: the group is in memory if it exists.
+GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job* leaving);
 struct EnqueueTerms {
   BatchNode* batch = nullptr;        // that it joins
   const Arrival* arrival = nullptr;  // whose past it brings

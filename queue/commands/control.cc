@@ -26,6 +26,7 @@ GroupOverrides MergeOverrides(GroupOverrides own, const UpdateGroupCommand& comm
   const GroupOverrides& wanted = command.overrides;
   if ((command.fields & kOverrideMaxReserved) != 0) own.max_reserved = wanted.max_reserved;
   if ((command.fields & kOverrideMaxRate) != 0) own.max_rate = wanted.max_rate;
+  if ((command.fields & kOverrideMaxJobs) != 0) own.max_jobs = wanted.max_jobs;
   if ((command.fields & kOverridePaused) != 0 && own.paused != wanted.paused) {
     own.paused = wanted.paused;
     own.paused_since = own.paused ? now : LogTime();

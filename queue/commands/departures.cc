@@ -180,7 +180,10 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   if (MutantIs(Mutant::kChildAddedTwice) && job.role != JobRole::kPlain) {
     FreeKeyOfChild(queue, job.spec.dedup_key, machine);
   }
-  item = EnqueueOne(queue, job.spec, machine, terms);
+  EnqueueTerms own = terms;
+  if (own.caps == Caps::kAll && !MutantIs(Mutant::kFullGroupBlocksLane))
+    own.caps = Caps::kQueueOnly;
+  item = EnqueueOne(queue, job.spec, machine, own);
   if (item.code == OutcomeCode::kInOtherBatch) {
     item = DropMember(terms.batch, MemberEnd::kFailed, machine);
   } else if (item.code == OutcomeCode::kQueueFullBytes &&

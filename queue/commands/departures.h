@@ -4,6 +4,7 @@
 //   - a dead letter that finds no room waits buried (Job::awaits_outbox), and later ones behind it
 //   - a Complete's follow-ups to its own queue that find no room enter it at once, despite its caps
 //   - a job above its target's max_bytes arrives there buried, up to kOversizedBytesMax (caps.h)
+//   - a job arrives even if its group is full (group_rules.h)
 
 #ifndef HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_
 #define HOLDFAST_QUEUE_COMMANDS_DEPARTURES_H_

@@ -3,11 +3,14 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/mutant.h"
+#include "base/string_hash.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/edit.h"
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
+#include "queue/model/group_rules.h"
 #include "queue/model/history.h"
 #include "queue/model/pending.h"
 #include "queue/model/workflow.h"
@@ -28,6 +31,18 @@ OutcomeCode CheckRoom(const QueueRecord& queue, const JobSpec& spec, const JobNo
                         ? HasRoomForOversized(queue, spec.payload_size_bytes)
                         : HasRoomForBytes(queue, spec.payload_size_bytes, freed);
   return fits ? OutcomeCode::kOk : OutcomeCode::kQueueFullBytes;
+}
+
+// The same with the cap of the job's group, which comes last. False after a refusal in `item`.
+bool AdmitJob(const QueueState& queue, const JobSpec& spec, const JobNode* replaced, Caps caps,
+              ItemOutcome* item) {
+  item->code = CheckRoom(queue.record, spec, replaced, caps);
+  if (item->code != OutcomeCode::kOk) return false;
+  if (spec.group.empty() || caps != Caps::kAll || !HasGroupCaps(queue.record)) return true;
+  const GroupRoom room =
+      RoomOfGroup(queue, spec.group, replaced == nullptr ? nullptr : &replaced->job);
+  if (room.is_full()) *item = GroupFullAt(room.limit);
+  return !room.is_full();
 }
 
 // The next id, or the one that the job keeps. False if it cannot keep it.
@@ -141,8 +156,17 @@ Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* 
                    MachineParts* machine) {
   Outcome outcome;
   outcome.items.reserve(command.jobs.size());
+  absl::flat_hash_map<std::string_view, ItemOutcome, StringHash, StringEqual> full_groups;
   for (const JobSpec& spec : command.jobs) {
+    // A replace can make room in a group, but no job of a series may overtake a refused one.
+    if (!full_groups.empty() && full_groups.contains(spec.group)) {
+      outcome.items.push_back(full_groups[spec.group]);
+      continue;
+    }
     outcome.items.push_back(EnqueueOne(queue, spec, machine, {.batch = batch}));
+    if (machine->in_series && outcome.items.back().code == OutcomeCode::kGroupFull) {
+      full_groups[spec.group] = outcome.items.back();
+    }
     // A smaller job must not overtake the refused one.
     if (machine->in_series && IsQueueFull(outcome.items.back().code)) {
       const ItemOutcome refusal = outcome.items.back();
@@ -159,9 +183,8 @@ ItemOutcome EnqueueOnePending(QueueState* queue, const JobSpec& spec, const Pend
                               MachineParts* machine) {
   const bool is_valid = IsValidSpec(spec) && !spec.buried && !spec.past.has_value();
   ItemOutcome item;
-  item.code = is_valid ? CheckRoom(queue->record, spec, nullptr, Caps::kAll)
-                       : OutcomeCode::kInvalidArgument;
-  if (item.code != OutcomeCode::kOk) return item;
+  item.code = OutcomeCode::kInvalidArgument;
+  if (!is_valid || !AdmitJob(*queue, spec, nullptr, Caps::kAll, &item)) return item;
   const LogTime now = machine->now();
   Job job = NewJob(queue->record, spec, machine->globals.DrawJobId(), now);
   job.has_own_ttl = spec.ttl != LogDuration();
@@ -257,6 +280,17 @@ bool IsValidSpec(const JobSpec& spec) {
          (!spec.past.has_value() || spec.past->delay >= LogDuration());
 }
 
+GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job* leaving) {
+  if (group.empty()) return {};
+  const GroupNode* const node = queue.groups == nullptr ? nullptr : queue.groups->Find(group);
+  if (node == nullptr) return {.limit = queue.record.options.group_max_jobs};
+  const GroupRecord& record = node->record;
+  const uint64_t limit = MaxJobsOf(*record.state.overrides, queue.record.options);
+  // An exchange within the group needs no room, even above the limit.
+  if (limit == 0 || (leaving != nullptr && leaving->group == record.id)) return {};
+  return {.jobs = CurrentStateOf(record, *queue.record.groups).jobs(), .limit = limit};
+}
+
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
   const auto& [batch, arrival, caps, kin, awaits_descendants] = terms;
@@ -271,8 +305,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   if (owner.id != JobId() && !owner.is_replaced) {
     return EnqueueRepeat(queue, spec, owner, batch, machine);
   }
-  item.code = CheckRoom(queue->record, spec, owner.node, caps);
-  if (item.code != OutcomeCode::kOk) return item;
+  if (!AdmitJob(*queue, spec, owner.node, caps, &item)) return item;
   JobId id;
   if (!ChooseId(spec, &machine->globals, &id)) {
     item.code = OutcomeCode::kInvalidArgument;

@@ -63,6 +63,7 @@ ItemOutcome EnqueueRecipient(const SendCommand& command, MachineParts* machine) 
   if (queue == nullptr) return item;
   const ItemOutcome added = EnqueueOne(queue, command.follow_ups.front().spec, machine);
   machine->lifecycle.NoteIdle(queue);
+  if (added.code == OutcomeCode::kGroupFull) return added;
   // The window of a key can outlast its job.
   item.code = added.deduplicated ? OutcomeCode::kJobNotFound : added.code;
   if (item.code == OutcomeCode::kOk) item.job = added.job;

@@ -65,7 +65,9 @@ bool BatchSkipsDuplicate(const EnqueueCommand& command, const BatchChange& chang
 // Adds the jobs to a copy of the queue's counts.
 bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
                      const MachineParts& machine) {
-  if (queue.record.options.max_jobs == 0 && queue.record.options.max_bytes == 0) return false;
+  const QueueOptions& options = queue.record.options;
+  if (options.max_jobs == 0 && options.max_bytes == 0 && !HasGroupCaps(queue.record)) return false;
+  std::map<std::string_view, uint64_t> added_by_group;
   QueueRecord record = queue.record;
   std::map<std::string_view, uint64_t> bytes_by_new_key;
   for (JobSpec spec : command.jobs) {
@@ -84,6 +86,11 @@ bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
       ++record.counts[static_cast<size_t>(JobState::kReady)];
     }
     if (!HasRoomForBytes(record, spec.payload_size_bytes, freed)) return true;
+    GroupRoom room = RoomOfGroup(queue, spec.group, key.replaces ? key.job : nullptr);
+    if (room.limit != 0 && earlier == bytes_by_new_key.end()) {
+      room.jobs += added_by_group[spec.group]++;
+      if (room.is_full()) return true;
+    }
     record.bytes = record.bytes - freed + spec.payload_size_bytes;
     if (!spec.dedup_key.empty()) bytes_by_new_key[spec.dedup_key] = spec.payload_size_bytes;
   }

@@ -163,6 +163,8 @@ inline constexpr FeatureLevel kLevelOfPushReceipts(8);
 inline constexpr FeatureLevel kLevelOfWaits(8);
 // A job can wait for its producer's transaction (pending.h).
 inline constexpr FeatureLevel kLevelOfPending(8);
+// A group can have a limit on its jobs (QueueOptions::group_max_jobs).
+inline constexpr FeatureLevel kLevelOfGroupCaps(8);
 // An enqueue can replace a failed job (queue/commands/edit.h).
 inline constexpr FeatureLevel kLevelOfEdits(8);
 

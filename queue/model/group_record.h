@@ -49,6 +49,8 @@ struct GroupOverrides {
   std::optional<RateLimit> max_rate = std::nullopt;     // for group_max_rate; none(): no limit
   bool paused = false;                                  // the group hands out nothing
   LogTime paused_since = {};                            // set by the machine; 0 unless it is paused
+  // For group_max_jobs, from kLevelOfGroupCaps on. 0: no limit.
+  std::optional<uint64_t> max_jobs = std::nullopt;
 
   // The OverrideField bits of those that are set. The numbers are stored.
   uint8_t fields() const;
@@ -58,12 +60,14 @@ enum OverrideField : uint8_t {
   kOverrideMaxReserved = 1,
   kOverrideMaxRate = 2,
   kOverridePaused = 4,
-  kAllOverrideFields = 7,
+  kOverrideMaxJobs = 8,
+  kAllOverrideFields = 15,
 };
 inline uint8_t GroupOverrides::fields() const {
   return static_cast<uint8_t>((max_reserved.has_value() ? kOverrideMaxReserved : 0) |
                               (max_rate.has_value() ? kOverrideMaxRate : 0) |
-                              (paused ? kOverridePaused : 0));
+                              (paused ? kOverridePaused : 0) |
+                              (max_jobs.has_value() ? kOverrideMaxJobs : 0));
 }
 
 // A token bucket that counts what is missing, so that a full one needs no row. The units are those
@@ -92,6 +96,7 @@ struct GroupState {
   Sparse<GroupOverrides> overrides = {};  // empty if and only if it has none
 
   uint64_t jobs_in(JobState state) const { return counts[static_cast<size_t>(state)]; }
+  uint64_t jobs() const { return counts[0] + counts[1] + counts[2] + counts[3]; }
   bool operator==(const GroupState&) const = default;
 };
 

@@ -11,6 +11,9 @@
 //
 // A group's overrides (GroupOverrides) come before its queue's options in all of these rules.
 //
+// A group with group_max_jobs jobs is *full*, and producers cannot add to it. Jobs that may travel
+// through the outbox still enter it: the groups share a lane, so one that waited would stop all.
+//
 // A group that waits is not among the turns, so it costs a reserve nothing. If it waits for a time,
 // it has a wake, which is a deadline of its queue.
 //
@@ -41,6 +44,10 @@ inline uint64_t MaxReservedOf(const GroupOverrides& own, const QueueOptions& opt
 inline const RateLimit& MaxRateOf(const GroupOverrides& own, const QueueOptions& options) {
   const bool applies = own.max_rate.has_value() && !MutantIs(Mutant::kOwnRateIgnored);
   return applies ? *own.max_rate : options.group_max_rate;
+}
+inline uint64_t MaxJobsOf(const GroupOverrides& own, const QueueOptions& options) {
+  const bool applies = own.max_jobs.has_value() && !MutantIs(Mutant::kOwnCapIgnored);
+  return applies ? *own.max_jobs : options.group_max_jobs;
 }
 // The state without what the queue's purges and resumes have ended since the group's last review.
 GroupState CurrentStateOf(const GroupRecord& group, const GroupTotals& totals);
@@ -92,6 +99,10 @@ inline uint64_t OfferedJobs(const QueueRecord& queue) {
 // True if any of the queue's groups may have a rate limit.
 inline bool HasGroupRates(const QueueRecord& queue) {
   return !queue.options.group_max_rate.none() || queue.groups->overridden.rated > 0;
+}
+// True if any of the queue's groups may have a limit on its jobs.
+inline bool HasGroupCaps(const QueueRecord& queue) {
+  return queue.options.group_max_jobs != 0 || queue.groups->overridden.groups > 0;
 }
 // Groups that have ready jobs and no turn.
 uint64_t WaitingGroups(const GroupTotals& totals);

@@ -341,6 +341,16 @@ inline constexpr std::tuple kOptionTable = {
         .unset = "all groups take turns",
         .applies_to = "the next hand-out of each [group](groups.md)",
     },
+    QueueOption<&QueueOptions::group_max_jobs>{
+        .name = "group_max_jobs",
+        .bit = 24,
+        .level = kLevelOfGroupCaps,
+        .flag = "--group-max-jobs",
+        .help = "Maximum number of jobs of one group; 0: no limit",
+        .label = "Max jobs of each group",
+        .unset = "no limit",
+        .applies_to = "jobs that producers add to a [group](groups.md)",
+    },
 };
 
 // Calls `visit` with each row whose bit is in `fields`, in the order of the bits. Each row has its

@@ -55,6 +55,7 @@ enum class OutcomeCode : uint8_t {
   kChildWouldDeadlock = 33,
   kWarningRejected = 34,  // see Rejections; there are no items
   kTooManyMessages = 35,
+  kGroupFull = 36,  // group_max_jobs, or its override
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -70,6 +71,12 @@ struct ItemOutcome {
   bool is_outbox_entry = false;  // a follow-up that has to travel; `job` is the outbox entry
   bool is_cancelled = false;     // touch, delete by id: the job has Job::is_cancelled
 };
+
+// An item with kGroupFull has no time, so `due` holds the limit that its group has reached.
+inline ItemOutcome GroupFullAt(uint64_t limit) {
+  return {.code = OutcomeCode::kGroupFull, .job = {}, .due = LogTime::FromMicros(limit)};
+}
+inline uint64_t LimitOfFullGroup(const ItemOutcome& item) { return item.due.micros(); }
 
 // One leased job.
 struct Grant {

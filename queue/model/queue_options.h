@@ -116,6 +116,8 @@ struct QueueOptions {
   uint64_t back_after_attempts = 0;
   // A group with so many reserved jobs yields to less busy ones (group_rules.h). 0: never.
   uint64_t group_balance = 0;
+  // Producers cannot add to a group that has so many jobs (group_rules.h). 0: no limit.
+  uint64_t group_max_jobs = 0;
 
   auto operator<=>(const QueueOptions&) const = default;
 };

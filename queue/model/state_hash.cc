@@ -226,7 +226,7 @@ uint64_t HashOf(const GroupRecord& record) {
     const RateLimit rate = own.max_rate.value_or(RateLimit());
     hash.Add(own.fields(), own.max_reserved.value_or(0))
         .Add(Pair(rate.jobs, rate.burst), Bits(rate.period))
-        .Add(Bits(own.paused_since), 0);
+        .Add(Bits(own.paused_since), own.max_jobs.value_or(0));
   }
   return hash.Finish();
 }

@@ -117,12 +117,14 @@ std::string Text(const PauseQueueCommand& c) {
          WordIf(!c.reason.empty(), "reason", std::string(c.reason));
 }
 std::string Text(const UpdateGroupCommand& c) {
-  const auto& [limit, rate, paused, since] = c.overrides;
+  const auto& [limit, rate, paused, since, jobs] = c.overrides;
   return "group " + std::string(c.queue) + " " + std::string(c.group.empty() ? "-" : c.group) +
          WordIf((c.fields & kOverrideMaxReserved) != 0, "max_reserved",
                 limit.has_value() ? std::to_string(*limit) : "unset") +
          WordIf((c.fields & kOverrideMaxRate) != 0, "rate",
                 rate.has_value() ? RateText(*rate) : "unset") +
+         WordIf((c.fields & kOverrideMaxJobs) != 0, "max_jobs",
+                jobs.has_value() ? std::to_string(*jobs) : "unset") +
          WordIf((c.fields & kOverridePaused) != 0, "paused", paused ? "1" : "0") +
          WordIf(c.groups_max != kOverriddenGroupsMax, "groups_max", std::to_string(c.groups_max));
 }
@@ -401,6 +403,9 @@ UpdateGroupCommand ReadUpdateGroup(CommandWords* words) {
   }
   if (const auto text = named("rate", kOverrideMaxRate))
     c.overrides.max_rate = ReadRate(*text, words);
+  if (const auto text = named("max_jobs", kOverrideMaxJobs)) {
+    c.overrides.max_jobs = words->ToNumber(*text);
+  }
   c.overrides.paused = named("paused", kOverridePaused) == "1";
   c.groups_max = words->Number("groups_max", kOverriddenGroupsMax);
   return c;

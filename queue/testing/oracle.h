@@ -136,6 +136,7 @@ class Oracle {
     Caps caps = Caps::kAll;
     Kinship kin = {};  // of a child
     bool awaits_descendants = false;
+    bool is_from_producer = true;  // only then does its group's cap apply
   };
   // Its batch and its relatives wait for it until it is collected.
   struct PurgedMember {
@@ -404,8 +405,11 @@ class Oracle {
   // `replaced` may be nullptr.
   OutcomeCode JudgeCaps(const JobSpec& spec, const QueueRecord& queue, const Job* replaced,
                         Entry::Caps caps) const;
+  // The group's limit on jobs, if that leaves no room for one more. Otherwise 0.
+  uint64_t ReachedGroupCap(std::string_view name, const QueueRecord& queue,
+                           const Job* replaced) const;
   // The next job of a command whose earlier jobs had `so_far`.
-  ItemOutcome EnqueueNext(const Outcome& so_far, const JobSpec& spec, QueueRecord* queue,
+  ItemOutcome EnqueueNext(const Outcome& so_far, const EnqueueCommand& command, QueueRecord* queue,
                           BatchId batch);
   // `replaced` may be nullptr.
   const Job& AddJob(JobId id, const JobSpec& spec, const Job* replaced, QueueRecord* queue);

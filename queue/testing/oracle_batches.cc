@@ -210,8 +210,8 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
   if (!change.on_end.empty()) batch.on_end = change.on_end;
   if (change.keep != LogDuration()) batch.keep = change.keep;
   if (change.strict) batch.is_strict = true;
-  for (const JobSpec& spec : command.jobs) {
-    outcome.items.push_back(EnqueueNext(outcome, spec, queue, id));
+  while (outcome.items.size() < command.jobs.size()) {
+    outcome.items.push_back(EnqueueNext(outcome, command, queue, id));
   }
   outcome = Summed(std::move(outcome));
   if (change.close && outcome.code == OutcomeCode::kOk) batch.state = BatchState::kClosed;

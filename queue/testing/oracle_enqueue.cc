@@ -19,11 +19,18 @@ bool Oracle::IsWellFormed(const JobSpec& spec) {
          (!spec.past.has_value() || spec.past->delay >= none);
 }
 
-ItemOutcome Oracle::EnqueueNext(const Outcome& so_far, const JobSpec& spec, QueueRecord* queue,
-                                BatchId batch) {
+ItemOutcome Oracle::EnqueueNext(const Outcome& so_far, const EnqueueCommand& command,
+                                QueueRecord* queue, BatchId batch) {
   const OutcomeCode last = so_far.items.empty() ? OutcomeCode::kOk : so_far.items.back().code;
   const bool was_full = last == OutcomeCode::kQueueFullJobs || last == OutcomeCode::kQueueFullBytes;
-  return in_series_ && was_full ? Refused(JobId(), last) : EnqueueOne(spec, queue, {batch});
+  if (in_series_ && was_full) return Refused(JobId(), last);
+  const JobSpec& spec = command.jobs[so_far.items.size()];
+  for (size_t i = 0; in_series_ && i < so_far.items.size(); ++i) {
+    const ItemOutcome& earlier = so_far.items[i];
+    if (earlier.code == OutcomeCode::kGroupFull && command.jobs[i].group == spec.group)
+      return earlier;
+  }
+  return EnqueueOne(spec, queue, {batch});
 }
 
 OutcomeCode Oracle::JudgeCaps(const JobSpec& spec, const QueueRecord& queue, const Job* replaced,
@@ -56,6 +63,10 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
     return {.deduplicated = true, .job = ended->id, .due = {}};
   const OutcomeCode room = JudgeCaps(spec, *queue, replaced, entry.caps);
   if (room != OutcomeCode::kOk) return Refused(JobId(), room);
+  if (const uint64_t cap = ReachedGroupCap(spec.group, *queue, replaced); cap != 0) {
+    Use(entry.is_from_producer ? "full group rejects a job" : "job arrives in a full group");
+    if (entry.is_from_producer) return GroupFullAt(cap);
+  }
   Job job;
   job.id = JobId(next_sequence_ * shards_ + shard_.value());
   if (spec.past.has_value() && spec.past->id > JobId()) {
@@ -155,7 +166,7 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   Outcome outcome;
   for (const JobSpec& spec : command.jobs) {
-    outcome.items.push_back(command.pending.none() ? EnqueueNext(outcome, spec, queue, BatchId())
+    outcome.items.push_back(command.pending.none() ? EnqueueNext(outcome, command, queue, BatchId())
                                                    : AddPending(spec, command.pending, queue));
   }
   outcome.number = OutcomeNumber::OfPendingToken(command.pending.token);

@@ -39,6 +39,7 @@ ItemOutcome Oracle::ArriveOversized(JobSpec spec, QueueRecord* queue, Entry entr
   spec.buried = true;
   spec.dedup_key = {};
   entry.caps = Entry::Caps::kJobsOnly;
+  entry.is_from_producer = false;
   const ItemOutcome item = EnqueueOne(spec, queue, entry);
   if (item.code != OutcomeCode::kOk) return item;
   Use("oversized job arrives buried");
@@ -62,7 +63,9 @@ ItemOutcome Oracle::Arrive(const AddressedJob& job, const Entry& entry) {
   }
   QueueRecord* const queue = QueueOrNew(job.queue);
   if (queue == nullptr) return Refused(JobId(), OutcomeCode::kTooManyQueues);
-  const ItemOutcome item = EnqueueOne(job.spec, queue, entry);
+  Entry arriving = entry;
+  arriving.is_from_producer = false;
+  const ItemOutcome item = EnqueueOne(job.spec, queue, arriving);
   if (level_ >= FeatureLevel(7) && item.code == OutcomeCode::kQueueFullBytes &&
       job.spec.payload_size_bytes > queue->options.max_bytes) {
     return ArriveOversized(job.spec, queue, entry);

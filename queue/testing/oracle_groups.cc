@@ -39,10 +39,22 @@ bool Oracle::HasOverrides(QueueId queue) const {
   return FindGroups(queue) != nullptr && FindGroups(queue)->Overridden().groups > 0;
 }
 
+uint64_t Oracle::ReachedGroupCap(std::string_view name, const QueueRecord& queue,
+                                 const Job* replaced) const {
+  const GroupId group = GroupNamed(name);
+  const GroupModel* const groups = FindGroups(queue.id);
+  if (group == GroupId() || groups == nullptr) return 0;
+  if (replaced != nullptr && replaced->group == group) return 0;
+  const uint64_t cap = groups->OverridesOf(group).max_jobs.value_or(queue.options.group_max_jobs);
+  uint64_t jobs = 0;
+  for (const auto& [id, job] : jobs_) jobs += job.queue == queue.id && job.group == group;
+  return jobs >= cap ? cap : 0;
+}
+
 Outcome Oracle::Do(const UpdateGroupCommand& command) {
   const GroupOverrides& put = command.overrides;
   if (!IsValidQueueName(command.queue) || command.group.empty() || command.group.size() > 128 ||
-      command.fields > 7 || (put.max_rate.has_value() && !put.max_rate->valid())) {
+      command.fields > 15 || (put.max_rate.has_value() && !put.max_rate->valid())) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   const QueueRecord* queue = Queue(command.queue);
@@ -53,6 +65,7 @@ Outcome Oracle::Do(const UpdateGroupCommand& command) {
   GroupOverrides own = before;
   if (command.fields & kOverrideMaxReserved) own.max_reserved = put.max_reserved;
   if (command.fields & kOverrideMaxRate) own.max_rate = put.max_rate;
+  if (command.fields & kOverrideMaxJobs) own.max_jobs = put.max_jobs;
   if (command.fields & kOverridePaused) own.paused = put.paused;
   if (!before.paused) own.paused_since = now_;
   if (!own.paused) own.paused_since = LogTime();

@@ -39,6 +39,7 @@ Outcome Oracle::Do(const SendCommand& command) {
     const ItemOutcome added = queue == nullptr ? Refused(JobId(), OutcomeCode::kTooManyQueues)
                                                : EnqueueOne(command.follow_ups[0].spec, queue, {});
     if (!added.deduplicated) item.code = added.code;
+    if (added.code == OutcomeCode::kGroupFull) item = added;
     if (item.code == OutcomeCode::kOk) job = Find(added.job);
   }
   if (job != nullptr) {

@@ -636,6 +636,7 @@ class Generator {
     if (UsesTravel() && prng_.Chance(2, 3)) options.dead_letter_queue = QueueName();
     if (!level6_) put.fields &= ~kLaterOptionFields;
     if (!level7_) put.fields &= OptionFieldsUpTo(FeatureLevel(6));
+    if (!level8_) put.fields &= OptionFieldsUpTo(FeatureLevel(7));
     if (!UsesRecords()) put.fields &= ~RandomHistory::kOptionFields;
     if (UsesGroups()) DrawGroupOptions(&put);
     return put;
@@ -648,6 +649,7 @@ class Generator {
     options.group_failure = static_cast<GroupFailure>(prng_.Below(3));
     options.group_runs = prng_.Chance(1, 3);
     if (level7_ && options.group_balance != 0) options.group_balance = prng_.Between(1, 3);
+    if (level8_ && options.group_max_jobs != 0) options.group_max_jobs = prng_.Between(1, 6);
     options.group_max_rate = GroupRate();
   }
   RateLimit GroupRate() {
@@ -658,8 +660,10 @@ class Generator {
   }
   UpdateGroupCommand UpdateGroup() {
     UpdateGroupCommand update = {QueueName(), GroupName(), kAllOverrideFields};
+    if (!level8_) update.fields = kAllOverrideFields & ~kOverrideMaxJobs;
     if (prng_.Chance(1, 4)) return update;
-    update.fields = static_cast<uint8_t>(prng_.Below(8));
+    update.fields = static_cast<uint8_t>(prng_.Below(update.fields + 1U));
+    if (level8_ && prng_.Chance(2, 3)) update.overrides.max_jobs = prng_.Below(6);
     if (prng_.Chance(2, 3)) update.overrides.max_reserved = prng_.Below(4);
     if (prng_.Chance(2, 3)) update.overrides.max_rate = GroupRate();
     update.overrides.paused = prng_.Chance(1, 2);

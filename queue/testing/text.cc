@@ -56,7 +56,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "too_many_steps",
                                   "child_would_deadlock",
                                   "warning_rejected",
-                                  "too_many_messages"};
+                                  "too_many_messages",
+                                  "group_full"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired",       "deleted", "purged",
@@ -129,6 +130,7 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
   }
   if (item.code != OutcomeCode::kOk) {
     out << " " << CodeText(item.code);
+    if (item.code == OutcomeCode::kGroupFull) out << " " << LimitOfFullGroup(item);
     return;
   }
   out << " " << item.job.value();

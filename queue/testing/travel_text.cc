@@ -148,7 +148,7 @@ Arrival ReadArrival(CommandWords* words) {
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
   const OutboxEntryRef entry = ReadOutboxEntryRef(words);
   const std::string word = words->Next();
-  for (int i = 0; i <= static_cast<int>(OutcomeCode::kTooManyMessages); ++i) {
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kGroupFull); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
     if (word == CodeText(code)) return {entry, code};
   }

@@ -60,6 +60,7 @@ void Failure::Fill(google::rpc::Status* out) const {
   info.set_reason(answer->reason.data(), answer->reason.size());
   info.set_domain(kDomain);
   if (!field.empty()) (*info.mutable_metadata())["field"] = field;
+  if (!full_group.empty()) (*info.mutable_metadata())["group"] = full_group;
   if (replayed) (*info.mutable_metadata())["replayed"] = "true";
   if (warning != nullptr) (*info.mutable_metadata())["warning"] = warning->code;
   out->add_details()->PackFrom(info);
@@ -102,7 +103,7 @@ Failure FailureOf(OutcomeCode code) {
                      {});
 }
 
-Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item) {
+Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item, std::string_view group) {
   // The frontends have checked the arguments, so only the id can be wrong: the shard remembers it
   // for another request, which had other items there.
   if (outcome.replayed && item.code == OutcomeCode::kInvalidArgument) {
@@ -110,6 +111,14 @@ Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item) {
   }
   Failure failure = FailureOf(item.code);
   failure.replayed = outcome.replayed;
+  if (item.code == OutcomeCode::kGroupFull) {
+    failure.full_group = group;
+    failure.message = absl::StrCat(
+        group.empty() ? "The job's group" : absl::StrCat("The group '", failure.full_group, "'"),
+        " is full: its limit is ", LimitOfFullGroup(item),
+        LimitOfFullGroup(item) == 1 ? " job" : " jobs",
+        " (group_max_jobs, or the group's own max_jobs). Other groups are not affected.");
+  }
   return failure;
 }
 

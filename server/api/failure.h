@@ -43,6 +43,7 @@ struct Failure {
   // the same again.
   bool replayed = false;
   const WarningKind* warning = nullptr;  // that the client rejects
+  std::string full_group = {};           // the only group that lacks room
 
   // As the status of a call, details in its trailers.
   grpc::Status ToGrpc() const;
@@ -53,8 +54,9 @@ struct Failure {
 Failure FailureOf(const FieldError& error);
 // A code whose answer is ok() is no failure, and makes an internal one.
 Failure FailureOf(OutcomeCode code);
-// One item's error. REQUIRES: `item` is of `outcome`, and its code is not kOk.
-Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item);
+// One item's error. `group`: that of its job, if it is known.
+// REQUIRES: `item` is of `outcome`, and its code is not kOk.
+Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item, std::string_view group = {});
 // REQUIRES: !status.ok().
 Failure FailureOf(const absl::Status& status, absl::Duration retry_after = absl::ZeroDuration());
 // WARNING_REJECTED. `message`: that of the warning.

@@ -7,6 +7,7 @@
 #include "absl/container/fixed_array.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/coding.h"
 #include "server/api/call_warnings.h"
 #include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
@@ -288,10 +289,22 @@ Violation ToCommand(const v1::SettlePendingRequest& request, Command* out) {
   return ReadRequestIdentity("SettlePending", "", request, &out->request);
 }
 
+std::string PackGroupNames(const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs) {
+  std::string names;
+  const auto has_group = [](const v1::JobSpec& job) { return !job.group().empty(); };
+  if (std::none_of(jobs.begin(), jobs.end(), has_group)) return names;
+  for (const v1::JobSpec& job : jobs) PutBytes(&names, job.group());
+  return names;
+}
+
 void FillEnqueueResults(const Outcome& outcome,
-                        google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out) {
+                        google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out,
+                        std::string_view groups) {
   out->Reserve(static_cast<int>(outcome.items.size()));
+  ByteReader names(groups);
   for (const ItemOutcome& item : outcome.items) {
+    std::string_view group;
+    if (!groups.empty() && !names.Bytes(&group)) group = {};
     v1::EnqueueResult* result = out->Add();
     if (item.code == OutcomeCode::kOk) {
       result->set_job_id(item.job.value());
@@ -299,7 +312,7 @@ void FillEnqueueResults(const Outcome& outcome,
       result->set_replaced(item.replaced);
       if (item.state_known) result->set_existing_state(ToMessage(item.state));
     } else {
-      ItemFailure(outcome, item).Fill(result->mutable_error());
+      ItemFailure(outcome, item, group).Fill(result->mutable_error());
     }
   }
 }
@@ -318,7 +331,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
   if (failure.has_value()) {
     failure->Fill(acknowledgement->mutable_error());
   } else {
-    FillEnqueueResults(outcome, acknowledgement->mutable_results());
+    FillEnqueueResults(outcome, acknowledgement->mutable_results(), message.groups);
     acknowledgement->set_replayed(outcome.replayed);
     FillWarnings(outcome.warnings, acknowledgement->mutable_warnings());
     if (message.warnings != nullptr) message.warnings->Report(acknowledgement->mutable_warnings());

@@ -44,8 +44,19 @@ Violation EncodeEnqueue(const v1::EnqueuePendingRequest& request, size_t body_by
                         std::optional<EnqueueEncoder>* out);
 Violation ToCommand(const v1::SettlePendingRequest& request, Command* out);
 
+// The names of the jobs' groups, for the errors of full ones. Empty if no job has a group.
+std::string PackGroupNames(const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs);
+// `groups`: from PackGroupNames.
 void FillEnqueueResults(const Outcome& outcome,
-                        google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out);
+                        google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out,
+                        std::string_view groups = {});
+// The same while the request is at hand.
+inline void FillEnqueueResults(const Outcome& outcome,
+                               const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs,
+                               google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out) {
+  if (outcome.code == OutcomeCode::kOk) return FillEnqueueResults(outcome, out);
+  FillEnqueueResults(outcome, out, PackGroupNames(jobs));
+}
 
 // What an acknowledgement needs of its EnqueueStreamRequest.
 struct AcknowledgedMessage {
@@ -53,6 +64,7 @@ struct AcknowledgedMessage {
   size_t jobs = 0;
   bool has_batch = false;
   const CallWarnings* warnings = nullptr;  // besides those of the outcome
+  std::string_view groups = {};            // from PackGroupNames
 };
 // Appends the message's acknowledgement to the encoded EnqueueStreamResponse in `out`.
 void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResult& result,

@@ -29,6 +29,7 @@ std::string NameOfGroupList(const v1::ListGroupsRequest& request) {
 uint8_t OverrideFieldsOfPath(std::string_view path) {
   if (path == "max_reserved") return kOverrideMaxReserved;
   if (path == "max_rate") return kOverrideMaxRate;
+  if (path == "max_jobs") return kOverrideMaxJobs;
   if (path == "paused") return kOverridePaused;
   return path == "*" ? kAllOverrideFields : 0;
 }
@@ -39,8 +40,22 @@ Violation ReadOverrides(const v1::GroupOverrides& in, GroupOverrides* out) {
   if (Violation violation = CheckAtMost("overrides.max_reserved", in.max_reserved(), INT64_MAX)) {
     return violation;
   }
+  if (in.has_max_jobs()) out->max_jobs = in.max_jobs();
+  if (auto violation = CheckAtMost("overrides.max_jobs", in.max_jobs(), INT64_MAX))
+    return violation;
   if (!in.has_max_rate()) return nullptr;
   return ReadRateLimit("overrides.max_rate", in.max_rate(), &out->max_rate.emplace());
+}
+
+Violation ReadGroupOrder(const v1::ListGroupsRequest& request, GroupOrder* out) {
+  if (!v1::GroupOrder_IsValid(request.order())) {
+    return MakeViolation("order", absl::StrCat(static_cast<int>(request.order()),
+                                               " is not a GroupOrder (NAME, BACKLOG, AGE)"));
+  }
+  if (request.order() <= v1::GROUP_ORDER_NAME) return nullptr;
+  *out = request.order() == v1::GROUP_ORDER_AGE ? GroupOrder::kAge : GroupOrder::kBacklog;
+  if (request.page_token().empty()) return nullptr;
+  return MakeViolation("page_token", "must be empty with this order, which has only one page");
 }
 
 }  // namespace
@@ -64,7 +79,7 @@ Violation ToCommand(const v1::UpdateGroupRequest& request, Command* out) {
     if (fields == 0) {
       return MakeViolation(absl::StrCat("update_mask.paths[", i, "]"),
                            absl::StrCat("\"", absl::CHexEscape(path.substr(0, 64)),
-                                        "\" is not max_reserved, max_rate, paused or *"));
+                                        "\" is not max_reserved, max_rate, max_jobs, paused or *"));
     }
     command.fields |= fields;
   }
@@ -74,13 +89,17 @@ Violation ToCommand(const v1::UpdateGroupRequest& request, Command* out) {
 void FillOverrides(const GroupOverrides& overrides, v1::GroupOverrides* out) {
   out->set_paused(overrides.paused);
   if (overrides.max_reserved.has_value()) out->set_max_reserved(*overrides.max_reserved);
+  if (overrides.max_jobs.has_value()) out->set_max_jobs(*overrides.max_jobs);
   if (!overrides.max_rate.has_value()) return;
   v1::RateLimit* const rate = out->mutable_max_rate();
   if (!overrides.max_rate->none()) FillRateLimit(*overrides.max_rate, rate);
 }
 
 Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out) {
-  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  if (!request.queue().empty()) {
+    if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  }
+  if (Violation violation = ReadGroupOrder(request, &out->order)) return violation;
   if (auto violation = CheckLength("name", request.name(), kGroupNameBytesMax)) return violation;
   if (auto violation = CheckLength("prefix", request.prefix(), kGroupNameBytesMax))
     return violation;
@@ -118,9 +137,18 @@ void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out) {
 
 void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,
                 LogDuration shift, v1::ListGroupsResponse* out) {
-  for (const JobGroupView& view : result.groups) FillGroup(view, shift, out->add_groups());
-  if (result.more)
-    out->set_next_page_token(QueuePageToken(NameOfGroupList(request), result.last_group));
+  for (const JobGroupView& view : result.groups) {
+    v1::JobGroup* const group = out->add_groups();
+    FillGroup(view, shift, group);
+    group->set_queue(request.queue());
+  }
+  if (!result.more) return;
+  if (request.order() > v1::GROUP_ORDER_NAME) return out->set_incomplete(true);
+  out->set_next_page_token(GroupPageToken(request, result.last_group));
+}
+
+std::string GroupPageToken(const v1::ListGroupsRequest& request, std::string_view after) {
+  return QueuePageToken(NameOfGroupList(request), after);
 }
 
 }  // namespace holdfast

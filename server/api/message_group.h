@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_SERVER_API_MESSAGE_GROUP_H_
 #define HOLDFAST_SERVER_API_MESSAGE_GROUP_H_
 
+#include <string>
 #include <string_view>
 
 #include "base/types.h"
@@ -23,11 +24,14 @@ Violation CheckGroupName(std::string_view field, std::string_view name);
 Violation ToCommand(const v1::UpdateGroupRequest& request, Command* out);
 void FillOverrides(const GroupOverrides& overrides, v1::GroupOverrides* out);
 
+// Without a queue in the request, the query has none either.
 Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out);
 // `shift`: as in FillTime.
 void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out);
 void FillGroups(const v1::ListGroupsRequest& request, const GroupListResult& result,
                 LogDuration shift, v1::ListGroupsResponse* out);
+// The token from which ToGroupQuery reads `after`.
+std::string GroupPageToken(const v1::ListGroupsRequest& request, std::string_view after);
 
 }  // namespace holdfast
 

@@ -97,8 +97,10 @@ constexpr Answer kOutcomes[] = {
     {Code::kResourceExhausted, "TOO_MANY_MESSAGES", "-", 507,
      "The job has 1000 unread messages, or its steps are at their limit; nothing was done. Send "
      "again after it has received some, or has restarted."},
+    {Code::kResourceExhausted, "QUEUE_FULL_JOBS", "OUT_OF_MEMORY", 507,
+     "The job's group holds as many jobs as group_max_jobs allows.", kQueuePauseMs},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyMessages) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kGroupFull) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

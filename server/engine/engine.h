@@ -166,7 +166,15 @@ struct JobGroupView {
   JobId next_job = {};     // its first ready job; 0: none
   LogTime next_created = {};
   GroupOverrides overrides = {};
+
+  uint64_t jobs() const { return counts[0] + counts[1] + counts[2] + counts[3]; }
 };
+enum class GroupOrder : uint8_t { kName, kBacklog, kAge };
+// Lower ranks come first. REQUIRES: the order is not kName.
+inline uint64_t RankOfGroup(const JobGroupView& group, GroupOrder order) {
+  if (order == GroupOrder::kBacklog) return UINT64_MAX - group.jobs();
+  return group.next_job == JobId() ? UINT64_MAX : group.next_created.micros();
+}
 struct ReplicaView {
   ShardId shard;
   bool leading = false;
@@ -350,6 +358,10 @@ struct JobListQuery {
 struct GroupListQuery {
   using Result = GroupListResult;
   static constexpr size_t kExaminedMax = 10'000;
+  // With an order: the groups that are compared, and for kAge, those beyond `limit` whose next job
+  // is read.
+  static constexpr size_t kRankedMax = 125'000;
+  static constexpr size_t kSpareCandidates = 200;
 
   std::string queue = {};
   std::string name = {};  // only this one; empty: any
@@ -359,6 +371,9 @@ struct GroupListQuery {
   uint32_t limit = 100;       // [1, 1000]
   bool stale = false;
   bool only_overridden = false;  // pages are as with only_waiting
+  // Unless kName, the result has the first groups by RankOfGroup, and `more` means that a limit may
+  // have hidden some of them.
+  GroupOrder order = GroupOrder::kName;
 };
 struct QueueQuery {
   using Result = QueueResult;

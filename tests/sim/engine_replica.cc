@@ -267,7 +267,8 @@ void EngineReplica::Start() {
     run_->ticker.Start();
     if (around_.start_work) run_->further_work = around_.start_work(node_, shard_);
     const Setup& setup = *around_.setup;
-    if (setup.shards == 1 && setup.history_per_100 == 0 && !setup.pushes) return;
+    if (setup.shards == 1 && !setup.job_features && setup.history_per_100 == 0 && !setup.pushes)
+      return;
     run_->finisher.Start();
     run_->dispatcher.emplace(shard().works(), &node_->engine()).Start();
     run_->canceller.emplace(shard().works(), &node_->engine()).Start();

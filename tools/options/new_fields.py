@@ -39,6 +39,8 @@ LEVELS = {
     "RotateSubscriberSecretRequest.queue": "kLevelOfPushOptions",  # The whole call is new.
     "Subscriber.match": "kLevelOfPushFilters",
     "ListGroupsRequest.only_overridden": "kLevelOfGroupOverrides",
+    "ListGroupsRequest.order": "kLevelOfGroupCaps",
+    "GroupOverrides.max_jobs": "kLevelOfGroupCaps",
     "UpdateQueueRequest.retroactive_ttl": "kLevelOfWarnings",
     "KickJobsRequest.steps": "kLevelOfWaits",
 }
@@ -51,6 +53,8 @@ NAMES = {
     "JobSpec.keep_finished": "{} and waits",
     "EnqueueRequest.batch": "batches",
     "BatchSpec.strict": "strict batches",
+    "GroupOverrides.max_jobs": "a group's {}",
+    "ListGroupsRequest.order": "an order of groups",
     "Subscriber.match": "a subscriber's filter",
     "UpdatePushRequest.subscriber_secrets": "a subscriber's secret",
     "RotateSubscriberSecretRequest.queue": "a subscriber's secret",

@@ -111,6 +111,11 @@ export const OPTIONS = [
     label: 'Reserved jobs at which a group yields',
   },
   {
+    name: 'group_max_jobs',
+    kind: 'count',
+    label: 'Max jobs of each group',
+  },
+  {
     name: 'keep_finished',
     kind: 'duration',
     label: 'Keep finished jobs for',

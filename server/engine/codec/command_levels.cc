@@ -129,6 +129,10 @@ FeatureLevel LevelOfBody(const ConfigureQueueCommand& body) {
                    has_level8 ? kLevelOfPushPace : kFirstLevel,
                    retimes ? kLevelOfRetiming : kFirstLevel});
 }
+FeatureLevel LevelOfBody(const UpdateGroupCommand& body) {
+  const bool has_cap = ((body.fields | body.overrides.fields()) & kOverrideMaxJobs) != 0;
+  return has_cap ? kLevelOfGroupCaps : kFirstLevel;
+}
 FeatureLevel LevelOfBody(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOfBody(const CloseHolderCommand& body) {
   if (body.end == HolderEnd::kLeft) return kLevelOfLeftHolders;
@@ -214,6 +218,10 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
     }
   } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
     if (level < kLevelOfPauseReasons) pause->reason = {};
+  } else if (auto* update = std::get_if<UpdateGroupCommand>(body)) {
+    if (level < kLevelOfGroupCaps && !update->overrides.max_jobs.has_value()) {
+      update->fields &= kAllOverrideFields & ~kOverrideMaxJobs;
+    }
   } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
     DropUnknownDefaults(level, put);
   } else if (auto* configure = std::get_if<ConfigureQueueCommand>(body)) {

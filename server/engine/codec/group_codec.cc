@@ -65,6 +65,7 @@ void PutGroupOverrides(std::string* out, const GroupOverrides& own) {
     field_codec::PutEach(out, uint64_t{rate->jobs}, uint64_t{rate->burst}, rate->period);
   }
   if (own.paused) field_codec::Put(out, own.paused_since);
+  if (own.max_jobs.has_value()) field_codec::Put(out, *own.max_jobs);
 }
 
 bool ReadGroupOverrides(ByteReader* in, GroupOverrides* own) {
@@ -75,7 +76,8 @@ bool ReadGroupOverrides(ByteReader* in, GroupOverrides* own) {
   return ((fields & kOverrideMaxReserved) == 0 ||
           field_codec::Read(in, &own->max_reserved.emplace())) &&
          (rate == nullptr || field_codec::ReadEach(in, &rate->jobs, &rate->burst, &rate->period)) &&
-         (!own->paused || field_codec::Read(in, &own->paused_since));
+         (!own->paused || field_codec::Read(in, &own->paused_since)) &&
+         ((fields & kOverrideMaxJobs) == 0 || field_codec::Read(in, &own->max_jobs.emplace()));
 }
 
 bool ReadStoredOverrides(ByteReader* in, GroupOverrides* own) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -73,6 +74,52 @@ bool IsListedBy(const GroupListQuery& query, const JobGroupView& view) {
   if (view.counts == GroupState().counts && !waits && !is_overridden) return false;
   return (waits || !query.only_waiting) && (is_overridden || !query.only_overridden) &&
          (query.name.empty() || query.name == view.name);
+}
+
+// A group that may be among the first of an order.
+struct RankedGroup {
+  uint64_t rank = 0;
+  GroupId id;
+  JobGroupView view;
+};
+
+// A group's record has no times of jobs, but ids rise with time. So for kAge, this is a lower bound
+// of the id of its next job. Any job is younger than its group.
+uint64_t RankWithoutJobs(const GroupRecord& group, const JobGroupView& view, GroupOrder order) {
+  if (order == GroupOrder::kBacklog) return RankOfGroup(view, order);
+  if (view.counts[static_cast<size_t>(JobState::kReady)] == 0) return UINT64_MAX;
+  const GroupState& state = group.state;
+  return state.first.key == state.last_key ? state.first.id : group.id.value();
+}
+
+// Keeps the candidates whose jobs will be read. Returns the lowest rank of the others, if any.
+std::optional<uint64_t> TrimCandidates(const GroupListQuery& query,
+                                       std::vector<RankedGroup>* groups) {
+  const size_t kept =
+      query.limit + (query.order == GroupOrder::kAge ? GroupListQuery::kSpareCandidates : 0);
+  if (groups->size() <= kept) return std::nullopt;
+  const auto end = groups->begin() + static_cast<std::ptrdiff_t>(kept);
+  std::nth_element(groups->begin(), end, groups->end(),
+                   [](const RankedGroup& a, const RankedGroup& b) {
+                     return std::tie(a.rank, a.view.name) < std::tie(b.rank, b.view.name);
+                   });
+  const uint64_t rank = end->rank;
+  groups->erase(end, groups->end());
+  return rank;
+}
+
+// `dropped`: the lowest RankWithoutJobs of the groups that are not in the result.
+void SortRankedGroups(const GroupListQuery& query, uint64_t dropped, QueryResult* result) {
+  std::vector<JobGroupView>& groups = result->groups;
+  std::sort(groups.begin(), groups.end(), [&query](const JobGroupView& a, const JobGroupView& b) {
+    const uint64_t of_a = RankOfGroup(a, query.order);
+    const uint64_t of_b = RankOfGroup(b, query.order);
+    return std::tie(of_a, a.name) < std::tie(of_b, b.name);
+  });
+  if (groups.size() > query.limit) groups.resize(query.limit);
+  if (query.order != GroupOrder::kAge || groups.empty()) return;
+  const JobId last = groups.back().next_job;
+  result->more |= dropped < (last == JobId() ? UINT64_MAX : last.value());
 }
 
 std::optional<SetKind> SetOfHoldingJobs(GroupWait wait) {
@@ -292,6 +339,8 @@ struct ShardLists::GroupListing {
   std::vector<GroupId> ids;  // of result.groups
   size_t examined = 0;
   size_t awaited = 0;  // lists of jobs
+  std::vector<RankedGroup> candidates;
+  std::optional<uint64_t> dropped;  // the lowest rank that is no longer among them
 };
 
 void ShardLists::ListGroups(const GroupListQuery& query, LogTime now, QueryDone done) {
@@ -306,6 +355,9 @@ void ShardLists::ListGroups(const GroupListQuery& query, LogTime now, QueryDone 
   if (!query.name.empty()) {
     scan.from = std::max(scan.from, query.name);
     scan.limit = 1;
+  } else if (query.order != GroupOrder::kName) {
+    scan.limit = kExaminedGroupsAtOnce;
+    return RankGroups(listing, {.queue = query.queue, .scan = std::move(scan)});
   }
   ExamineGroups(listing, {.queue = query.queue, .scan = std::move(scan)});
 }
@@ -344,6 +396,51 @@ void ShardLists::ExamineGroups(const std::shared_ptr<GroupListing>& listing, Gro
     next.scan.limit = kExaminedGroupsAtOnce;
     ExamineGroups(listing, std::move(next));
   });
+}
+
+void ShardLists::RankGroups(const std::shared_ptr<GroupListing>& listing, GroupPage page) {
+  GroupPage next = page;
+  FindGroups(std::move(page), [this, listing, next = std::move(next)](
+                                  QueryResult found,
+                                  const std::vector<GroupRecord>& groups) mutable {
+    if (!found.status.ok() || found.code != OutcomeCode::kOk) {
+      return std::move(listing->done)(std::move(found));
+    }
+    const GroupListQuery& query = listing->query;
+    const QueueRecord& queue = *parts_.machine->FindQueue(query.queue);
+    for (const GroupRecord& group : groups) {
+      JobGroupView view = ViewOfGroup(group, queue, std::max(listing->now, parts_.machine->now()));
+      const uint64_t rank = RankWithoutJobs(group, view, query.order);
+      // Names ascend, so this group would lose a tie.
+      if (listing->dropped.has_value() && rank >= *listing->dropped) continue;
+      if (IsListedBy(query, view)) listing->candidates.push_back({rank, group.id, std::move(view)});
+    }
+    if (const auto dropped = TrimCandidates(query, &listing->candidates))
+      listing->dropped = dropped;
+    listing->examined += next.scan.limit;
+    listing->result.more = found.more;
+    if (!found.more || listing->examined >= GroupListQuery::kRankedMax)
+      return FinishRanking(listing);
+    next.scan.from = found.last_group + '\0';
+    // Groups in memory need no read, so only this lets the shard's other work run in between.
+    parts_.executor->Post([this, listing, rest = std::move(next)]() mutable {
+      RankGroups(listing, std::move(rest));
+    });
+  });
+}
+
+void ShardLists::FinishRanking(const std::shared_ptr<GroupListing>& listing) {
+  for (RankedGroup& group : listing->candidates) {
+    listing->ids.push_back(group.id);
+    listing->result.groups.push_back(std::move(group.view));
+  }
+  QueryDone inner = std::move(listing->done);
+  listing->done = [query = listing->query, dropped = listing->dropped.value_or(UINT64_MAX),
+                   done = std::move(inner)](QueryResult result) mutable {
+    SortRankedGroups(query, dropped, &result);
+    std::move(done)(std::move(result));
+  };
+  AddJobsOfGroups(listing);
 }
 
 void ShardLists::AddJobsOfGroups(const std::shared_ptr<GroupListing>& listing) {

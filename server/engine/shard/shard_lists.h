@@ -81,6 +81,8 @@ class ShardLists {
   void FindGroups(GroupPage page, GroupsDone done);
   void MergeGroups(const GroupPage& page, StoredGroups stored, GroupsDone done);
   void ExamineGroups(const std::shared_ptr<GroupListing>& listing, GroupPage page);
+  void RankGroups(const std::shared_ptr<GroupListing>& listing, GroupPage page);
+  void FinishRanking(const std::shared_ptr<GroupListing>& listing);
   void AddJobsOfGroups(const std::shared_ptr<GroupListing>& listing);
 
   const Parts parts_;

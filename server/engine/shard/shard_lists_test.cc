@@ -161,6 +161,25 @@ class GroupLists : public testing::Test {
       query.after = page.last_group;
     }
     EXPECT_EQ(listed, expected);
+    CheckOrders(query);
+  }
+
+  // An ordered list is the start of the whole list, once that is sorted.
+  void CheckOrders(GroupListQuery query) {
+    query.after = {};
+    query.limit = 1000;
+    const std::vector<JobGroupView> all = Ask(query).groups;
+    for (const GroupOrder order : {GroupOrder::kBacklog, GroupOrder::kAge}) {
+      std::vector<JobGroupView> sorted = all;
+      std::ranges::stable_sort(
+          sorted, {}, [order](const JobGroupView& view) { return RankOfGroup(view, order); });
+      query.order = order;
+      query.limit = 3;
+      const QueryResult top = Ask(query);
+      EXPECT_FALSE(top.more);
+      ASSERT_EQ(top.groups.size(), std::min<size_t>(3, all.size()));
+      for (size_t i = 0; i < top.groups.size(); ++i) EXPECT_EQ(top.groups[i].name, sorted[i].name);
+    }
   }
 
   void Run(uint64_t seed) {

@@ -137,6 +137,8 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back(
       "command.enqueue_rejecting",
       EncodeCommand({.request = {}, .body = EnqueueCommand{"mail", {}}, .rejects = {.causes = 5}}));
+  const UpdateGroupCommand cap = {"mail", "acme", kOverrideMaxJobs, {.max_jobs = 300}};
+  lines.emplace_back("command.update_group_max_jobs", EncodeCommand({{}, cap}));
   const SettlePushCommand chained = {.is_unsent = true, .next = {JobId(35), LeaseToken(9)}};
   lines.emplace_back("command.settle_push_chained", EncodeCommand({{}, chained}));
   const std::string fixed_pace = EncodePushSettings({.pace = PushPace::kFixed});

@@ -221,6 +221,7 @@ GroupOverrides RandomValues::Overrides() {
   if (prng_.Chance(1, 2)) own.max_rate = prng_.Chance(1, 4) ? RateLimit() : ValidRate();
   own.paused = prng_.Chance(1, 2);
   if (own.paused) own.paused_since = Time();
+  if (prng_.Chance(1, 2)) own.max_jobs = Number();
   return own;
 }
 
@@ -481,7 +482,7 @@ CommandBody RandomValues::RowCommand(size_t kind) {
     return DiscardCommand{Bytes(kQueueNameBytesMax), Bytes(kQueueNameBytesMax), Jobs()};
   if (kind == 39) {
     return UpdateGroupCommand{Bytes(kQueueNameBytesMax), Bytes(kGroupNameBytesMax + 1),
-                              static_cast<uint8_t>(prng_.Below(8)), Overrides(), Number()};
+                              static_cast<uint8_t>(prng_.Below(16)), Overrides(), Number()};
   }
   if (kind == 42) return SettlePendingCommand{Leases(), static_cast<PendingAction>(prng_.Below(3))};
   if (kind > 28) return OutboxCommand(kind);

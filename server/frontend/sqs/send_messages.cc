@@ -162,7 +162,8 @@ class Sending : public std::enable_shared_from_this<Sending> {
       if (entry.error) continue;
       const ItemOutcome& item = result.outcome.items[place++];
       entry.job = item.job;
-      if (item.code != OutcomeCode::kOk) entry.error = ErrorOf(ItemFailure(result.outcome, item));
+      if (item.code == OutcomeCode::kOk) continue;
+      entry.error = ErrorOf(ItemFailure(result.outcome, item, entry.message.group));
     }
     Respond();
   }

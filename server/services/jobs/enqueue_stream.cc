@@ -150,18 +150,22 @@ bool EnqueueStreamCall::Take(const rpc::Received& received) {
   command->Reject(rejects_);
   environment_.engine->Enqueue(
       request->queue(), *std::move(command),
-      [this, message, queue = request->queue()](const ExecuteResult& result) {
-        Complete(message, Acknowledge(message, queue, result));
+      [this, message, queue = request->queue(),
+       groups = PackGroupNames(request->jobs())](const ExecuteResult& result) {
+        Complete(message, Acknowledge(message, queue, result, groups));
       },
       ClientOf(call_));
   return true;
 }
 
 std::string EnqueueStreamCall::Acknowledge(const Message& message, const std::string& queue,
-                                           const ExecuteResult& result) const {
+                                           const ExecuteResult& result,
+                                           std::string_view groups) const {
   std::string encoded;
-  AcknowledgedMessage acknowledged = {
-      .sequence = message.sequence, .jobs = message.jobs, .has_batch = message.has_batch};
+  AcknowledgedMessage acknowledged = {.sequence = message.sequence,
+                                      .jobs = message.jobs,
+                                      .has_batch = message.has_batch,
+                                      .groups = groups};
   const std::optional<CallWarnings> warnings =
       environment_.cancels == nullptr ? std::nullopt
                                       : environment_.cancels->WarningsOf(result.outcome, queue);

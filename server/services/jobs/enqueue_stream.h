@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -71,7 +72,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   // raised acting_.
   bool Take(const rpc::Received& received);
   std::string Acknowledge(const Message& message, const std::string& queue,
-                          const ExecuteResult& result) const;
+                          const ExecuteResult& result, std::string_view groups) const;
   void Complete(const Message& message, std::string&& acknowledgement);
   // Whatever happens: lock, ++acting_, change, Decide, unlock, Act.
   Next Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -28,7 +28,7 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
           call->Finish(failure->ToGrpc());
           return;
         }
-        FillEnqueueResults(result.outcome, response->mutable_results());
+        FillEnqueueResults(result.outcome, request->jobs(), response->mutable_results());
         response->set_replayed(result.outcome.replayed);
         if (!result.outcome.warnings.empty()) {
           FillWarnings(result.outcome.warnings, response->mutable_warnings());

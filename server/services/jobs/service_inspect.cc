@@ -14,6 +14,7 @@
 #include "server/api/validation.h"
 #include "server/services/calls/inspector.h"
 #include "server/services/calls/unary.h"
+#include "server/services/jobs/group_survey.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
@@ -181,6 +182,9 @@ void HoldfastService::ListGroups(rpc::Call* call, const v1::ListGroupsRequest* r
   GroupListQuery query;
   if (const Violation violation = ToGroupQuery(*request, &query)) return Refuse(call, *violation);
   const LogDuration shift = environment_.wall_shift.Now();
+  if (query.queue.empty()) {
+    return SurveyGroups({EngineOf(call), call, request, response, shift}, std::move(query));
+  }
   EngineOf(call)->Ask(std::move(query),
                       [call, request, shift, response](const GroupListResult& result) {
                         if (const auto failure = QueryFailure(result))

@@ -20,9 +20,9 @@ void HoldfastService::EnqueuePending(rpc::Call* call, const v1::EnqueuePendingRe
     return Refuse(call, *violation);
   }
   command->Reject(RejectionsOf(call));
-  auto answer = [call, response, items = command->jobs()](const ExecuteResult& result) {
+  auto answer = [call, request, response, items = command->jobs()](const ExecuteResult& result) {
     if (const auto failure = WholeFailure(result, items)) return call->Finish(failure->ToGrpc());
-    FillEnqueueResults(result.outcome, response->mutable_results());
+    FillEnqueueResults(result.outcome, request->jobs(), response->mutable_results());
     FillWarnings(result.outcome.warnings, response->mutable_warnings());
     response->set_replayed(result.outcome.replayed);
     response->set_token(result.outcome.number.pending_token().value());

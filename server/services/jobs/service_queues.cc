@@ -146,6 +146,7 @@ void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest*
                      shift = environment_.wall_shift.Now()](const GroupListResult& found) {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
     response->set_name(request->group());
+    response->set_queue(request->queue());
     if (!found.groups.empty()) FillGroup(found.groups.front(), shift, response);
     call->Finish(grpc::Status::OK);
   };

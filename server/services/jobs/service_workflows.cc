@@ -53,8 +53,13 @@ void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest*
     return Refuse(call, *violation);
   }
   const auto answer = [call, request, response](const ExecuteResult& result) {
-    if (const auto failure = FailureOfNamedJob(*request, result))
+    if (auto failure = FailureOfNamedJob(*request, result)) {
+      if (failure->answer == &AnswerFor(OutcomeCode::kGroupFull)) {
+        failure = ItemFailure(result.outcome, result.outcome.items.front(),
+                              request->or_enqueue().group());
+      }
       return call->Finish(failure->ToGrpc());
+    }
     response->set_job_id(result.outcome.items.front().job.value());
     response->set_enqueued(!result.outcome.items.front().deduplicated);
     response->set_replayed(result.outcome.replayed);

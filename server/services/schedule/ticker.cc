@@ -77,6 +77,9 @@ void Ticker::Scan() {
   absl::erase_if(backoffs_, [monotonic](const auto& entry) {
     return entry.second.until_micros + kTickNoRoomRetryMicros < monotonic;
   });
+  absl::erase_if(full_groups_, [monotonic](const auto& entry) {
+    return entry.second + kTickNoRoomRetryMicros < monotonic;
+  });
   // A turn that is no longer polled belongs to a schedule that was changed or deleted.
   absl::erase_if(turns_, [monotonic](const auto& entry) {
     return entry.second.poll_micros + kTickerSleepMicrosMax < monotonic;
@@ -113,8 +116,10 @@ void Ticker::Scan() {
 int64_t Ticker::BlockedUntil(const ScheduleKey& key, uint64_t version) const {
   const auto backoff = backoffs_.find(key.queue);
   const auto turn = turns_.find(version);
-  return std::max(backoff == backoffs_.end() ? 0 : backoff->second.until_micros,
-                  turn == turns_.end() ? 0 : turn->second.poll_micros);
+  const auto full = full_groups_.find(version);
+  return std::max<int64_t>({backoff == backoffs_.end() ? 0 : backoff->second.until_micros,
+                            turn == turns_.end() ? 0 : turn->second.poll_micros,
+                            full == full_groups_.end() ? 0 : full->second});
 }
 
 absl::Status Ticker::LoadTimetable(const ScheduleSpec& spec) {
@@ -141,7 +146,8 @@ void Ticker::Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime
   }
   const auto backoff = backoffs_.find(key.queue);
   const ShiftedTime due = {row.next, row.shift};
-  const bool is_full = backoff != backoffs_.end() && backoff->second.is_full;
+  const bool is_full =
+      (backoff != backoffs_.end() && backoff->second.is_full) || full_groups_.contains(row.version);
   const TickPlan plan = is_full && spec->outage.missed != MissedTicks::kAll
                             ? PlanRefusedTick(*timetable_, due, now)
                             : PlanTick(*timetable_, spec->outage, due, now);
@@ -220,7 +226,11 @@ void Ticker::OnAnswer(const Sent& sent, const ExecuteResult& result) {
   const OutcomeCode code = result.outcome.code;
   const bool has_moved = code == OutcomeCode::kOk || code == OutcomeCode::kRecordChanged ||
                          code == OutcomeCode::kScheduleNotFound;
-  if (!result.status.ok() || !has_moved) {
+  if (result.status.ok() && code == OutcomeCode::kGroupFull) {
+    // Each try is a log entry, so many such schedules rest longer.
+    const int64_t rest = static_cast<int64_t>(full_groups_.size()) * kTurnPollMicrosPerSchedule;
+    full_groups_[sent.version] = loop_->MonotonicMicros() + std::max(rest, kTickNoRoomRetryMicros);
+  } else if (!result.status.ok() || !has_moved) {
     const bool is_full =
         code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
     const bool lacks_room = is_full || absl::IsResourceExhausted(result.status);

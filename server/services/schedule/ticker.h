@@ -103,6 +103,9 @@ class Ticker final : private LeaderWork {
   size_t in_flight_bytes_ = 0;
   absl::flat_hash_set<uint64_t> unreadable_;  // versions of schedules
   absl::flat_hash_map<std::string, Backoff> backoffs_;
+  // By version: the schedules whose group is full, and until when they rest (monotonic). They must
+  // not hold up the other schedules of their queue.
+  absl::flat_hash_map<uint64_t, int64_t> full_groups_;
   absl::flat_hash_map<uint64_t, Turn> turns_;  // by version
 
   // The last timetable. Schedules that are due together tend to share it.

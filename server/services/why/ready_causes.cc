@@ -434,6 +434,21 @@ void AddCauseOfGroupPause(const WaitFacts& facts, std::vector<WaitCause>* causes
   causes->push_back(CauseOfGroup(facts.groups.front(), facts));
 }
 
+void AddCausesOfFullGroups(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  for (const JobGroupView& group : facts.full_groups) {
+    causes->push_back(
+        {.kind = WaitKind::kGroupFull,
+         .message =
+             absl::StrCat("the group ", group.name, " has ", CountOf(group.jobs(), "job"),
+                          " and a limit of ", MaxJobsOf(group.overrides, facts.queue->options),
+                          ", so its producers and schedules cannot add more"),
+         .remedy = {CommandForGroup("set", group, facts,
+                                    absl::StrCat(" --max-jobs ", 2 * group.jobs())),
+                    "The higher limit stays, and lets this group take more of the queue's room."},
+         .group = group.name});
+  }
+}
+
 void AddCausesOfSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   for (const SubscriberWait& subscriber : facts.workers.subscribers) {
     causes->push_back(CauseOfSubscriber(subscriber, facts));

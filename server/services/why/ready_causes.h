@@ -14,6 +14,8 @@ namespace holdfast {
 
 // A pause and a hold, which count even if no job is ready. REQUIRES for both: facts.queue is set.
 void AddCausesOfStop(const WaitFacts& facts, std::vector<WaitCause>* causes);
+// For a queue: the groups whose producers and schedules must wait for room.
+void AddCausesOfFullGroups(const WaitFacts& facts, std::vector<WaitCause>* causes);
 // For a job that is not ready: the pause of its group, if it has one.
 void AddCauseOfGroupPause(const WaitFacts& facts, std::vector<WaitCause>* causes);
 // The subscribers that are down or on hold.

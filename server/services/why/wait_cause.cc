@@ -72,8 +72,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "answer",
                                                "workers_too_old",
                                                "descendants",
-                                               "pending"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kPending) + 1);
+                                               "pending",
+                                               "group_full"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kGroupFull) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -292,6 +293,7 @@ void AddCausesOfQueue(const WaitFacts& facts, const MayInspectFn& may_inspect,
                                   " must wait for a producer's transaction to commit"});
   }
   AddCauseOfDelayedJobs(facts, causes);
+  AddCausesOfFullGroups(facts, causes);
   AddCausesOfBatches(facts, causes);
 }
 

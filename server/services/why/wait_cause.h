@@ -60,6 +60,7 @@ enum class WaitKind : uint8_t {
   kWorkersTooOld,
   kDescendants,
   kPending,
+  kGroupFull,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

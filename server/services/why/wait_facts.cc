@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_split.h"
 #include "base/mutant.h"
+#include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job.h"
 #include "queue/model/workflow.h"
@@ -300,6 +301,14 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kBuried, .after = {}},
               &facts_.first_buried);
     if (WaitingGroups(*queue.groups) > 0) PlanWaitingGroups();
+    const uint64_t cap = queue.options.group_max_jobs;
+    if (cap != 0 && LiveJobsOf(queue) >= cap) {
+      PlanFullGroups(
+          {.queue = queue.name, .limit = kWaitDetailsMax, .order = GroupOrder::kBacklog});
+    }
+    if (queue.groups->overridden.groups > 0) {
+      PlanFullGroups({.queue = queue.name, .only_overridden = true});
+    }
     PlanBatches({.queue = queue.name, .only_running = true, .limit = 1000});
     PlanWorkers(JobId());
   }
@@ -334,6 +343,19 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
         if (state == JobState::kReserved) PlanFirstGroupsIfNeeded();
       });
     }
+  }
+
+  void PlanFullGroups(GroupListQuery query) {
+    Plan(std::move(query), [this](GroupListResult& result) {
+      std::vector<JobGroupView>& full = facts_.full_groups;
+      for (JobGroupView& view : result.groups) {
+        const uint64_t limit = MaxJobsOf(view.overrides, facts_.queue->options);
+        if (limit != 0 && view.jobs() >= limit && full.size() < kWaitDetailsMax &&
+            std::ranges::count(full, view.name, &JobGroupView::name) == 0) {
+          full.push_back(std::move(view));
+        }
+      }
+    });
   }
 
   void PlanFirstGroupsIfNeeded() {

@@ -140,7 +140,8 @@ struct WaitFacts {
   std::optional<Job> first_delayed = std::nullopt;
   std::optional<Job> first_suspended = std::nullopt;
   std::optional<Job> first_buried = std::nullopt;
-  std::vector<GroupFacts> groups = {};  // the job's own, or some that wait
+  std::vector<GroupFacts> groups = {};         // the job's own, or some that wait
+  std::vector<JobGroupView> full_groups = {};  // some that producers cannot add to
   WorkerFacts workers = {};
   std::vector<LaneFacts> lanes = {};  // those that the subject waits in or for
   std::vector<BatchRow> batches = {};

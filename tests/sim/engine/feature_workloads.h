@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "tests/sim/engine/group_cap_workload.h"
 #include "tests/sim/engine/group_wake_probe.h"
 #include "tests/sim/engine/group_workload.h"
 #include "tests/sim/engine/naming_workload.h"
@@ -29,6 +30,7 @@ class FeatureWorkloads {
         slot_(SeriesWorkload::Kind::kSlot, seed + (uint64_t{1} << 60), around),
         naming_(seed + (uint64_t{1} << 57), around),
         group_client_(seed + (uint64_t{1} << 62), around),
+        cap_client_(seed + (uint64_t{1} << 47), around),
         client_(~seed, std::move(around)) {}
 
   // Begins the final checks. REQUIRES: the cluster has healed.
@@ -42,11 +44,13 @@ class FeatureWorkloads {
     ticks_.Finish();
     groups_.Finish();
     group_wakes_.Start();
+    group_caps_.Finish();
   }
   // nullptr once the final checks are done.
   const char* Unfinished() const {
     if (!rates_.finished()) return "a worker waits for a token";
     if (!group_wakes_.finished()) return "a worker waits for a group";
+    if (!group_caps_.finished()) return "a job waits behind a full group";
     return ticks_.finished() ? nullptr : "a schedule has not caught up";
   }
 
@@ -56,12 +60,14 @@ class FeatureWorkloads {
   SeriesWorkload slot_;
   NamingWorkload naming_;
   PatientClient group_client_;
+  PatientClient cap_client_;
   PatientClient client_;
   RateWorkload rates_{&client_};
   UniqueWorkload unique_{&client_};
   TickWorkload ticks_{&client_};
   GroupWorkload groups_{&group_client_};
   GroupWakeProbe group_wakes_{&group_client_};
+  GroupCapWorkload group_caps_{&cap_client_};
 };
 
 }  // namespace holdfast::sim

@@ -51,6 +51,8 @@ export interface QueueOptions {
   backAfterAttempts?: number;
   /** A group with this many reserved jobs lets less busy ones go first; 0: never. */
   groupBalance?: number;
+  /** Maximum number of jobs of one group; 0: no limit. */
+  groupMaxJobs?: number;
 }
 
 /** @internal */
@@ -187,6 +189,12 @@ export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
   groupBalance: {
     kind: 'count',
     field: 'group_balance',
+    max: 9007199254740991,
+    default: 0,
+  },
+  groupMaxJobs: {
+    kind: 'count',
+    field: 'group_max_jobs',
     max: 9007199254740991,
     default: 0,
   },

@@ -7,6 +7,7 @@ import type { CompleteRequest } from '../generated/holdfast/v1/settle';
 import type { EnqueuePendingRequest } from '../generated/holdfast/v1/enqueue';
 import type { EnqueueRequest } from '../generated/holdfast/v1/enqueue';
 import type { FollowUp } from '../generated/holdfast/v1/job';
+import type { GroupOverrides } from '../generated/holdfast/v1/queue';
 import type { JobFilter } from '../generated/holdfast/v1/job';
 import type { JobSpec } from '../generated/holdfast/v1/job';
 import type { KickJobsRequest } from '../generated/holdfast/v1/holdfast';
@@ -22,6 +23,7 @@ import type { RotateSubscriberSecretRequest } from '../generated/holdfast/push/v
 import type { SendMessageRequest } from '../generated/holdfast/v1/settle';
 import type { Step } from '../generated/holdfast/v1/job';
 import type { Subscriber } from '../generated/holdfast/push/v1/push';
+import type { UpdateGroupRequest } from '../generated/holdfast/v1/queue';
 import type { UpdatePushRequest } from '../generated/holdfast/push/v1/push';
 import type { UpdateQueueRequest } from '../generated/holdfast/v1/holdfast';
 
@@ -231,12 +233,33 @@ function inQueue(m: Queue, known: number): Found {
   if (known < 7 && m.groupBalance) {
     return { name: 'groupBalance', level: 7, field: 'group_balance' };
   }
+  if (known < 8 && m.groupMaxJobs) {
+    return { name: 'groupMaxJobs', level: 8, field: 'group_max_jobs' };
+  }
   return undefined;
 }
 
 function inListGroupsRequest(m: ListGroupsRequest, known: number): Found {
   if (known < 7 && m.onlyOverridden) {
     return { name: 'onlyOverridden', level: 7, field: 'only_overridden' };
+  }
+  if (known < 8 && Number(m.order) > 1) {
+    return { name: 'an order of groups', level: 8, field: 'order' };
+  }
+  return undefined;
+}
+
+function inUpdateGroupRequest(m: UpdateGroupRequest, known: number): Found {
+  if (m.overrides) {
+    const found = inGroupOverrides(m.overrides, known);
+    if (found) return { ...found, field: 'overrides' };
+  }
+  return undefined;
+}
+
+function inGroupOverrides(m: GroupOverrides, known: number): Found {
+  if (known < 8 && m.maxJobs) {
+    return { name: "a group's maxJobs", level: 8, field: 'max_jobs' };
   }
   return undefined;
 }
@@ -332,6 +355,7 @@ export const BY_METHOD: Partial<Record<string, (m: object, known: number) => Fou
   purgeQueue: inPurgeQueueRequest,
   updateQueue: inUpdateQueueRequest,
   listGroups: inListGroupsRequest,
+  updateGroup: inUpdateGroupRequest,
   updatePush: inUpdatePushRequest,
   putSubscriber: inPutSubscriberRequest,
   rotateSubscriberSecret: inRotateSubscriberSecretRequest,

@@ -156,12 +156,28 @@ def _in_queue(m: Any, known: int) -> tuple[str, int] | None:
         return "back_after_attempts", 7
     if known < 7 and m.group_balance:
         return "group_balance", 7
+    if known < 8 and m.group_max_jobs:
+        return "group_max_jobs", 8
     return None
 
 
 def _in_list_groups_request(m: Any, known: int) -> tuple[str, int] | None:
     if known < 7 and m.only_overridden:
         return "only_overridden", 7
+    if known < 8 and m.order > 1:
+        return "an order of groups", 8
+    return None
+
+
+def _in_update_group_request(m: Any, known: int) -> tuple[str, int] | None:
+    if m.HasField("overrides") and (found := _in_group_overrides(m.overrides, known)):
+        return found
+    return None
+
+
+def _in_group_overrides(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 8 and m.max_jobs:
+        return "a group's max_jobs", 8
     return None
 
 
@@ -236,6 +252,7 @@ BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "PurgeQueue": _in_purge_queue_request,
     "UpdateQueue": _in_update_queue_request,
     "ListGroups": _in_list_groups_request,
+    "UpdateGroup": _in_update_group_request,
     "UpdatePush": _in_update_push_request,
     "PutSubscriber": _in_put_subscriber_request,
     "RotateSubscriberSecret": _in_rotate_subscriber_secret_request,

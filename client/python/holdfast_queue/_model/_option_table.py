@@ -38,6 +38,7 @@ OPTIONS: dict[str, kinds.Kind] = {
     "cancel_mode": kinds.Choice(("now", "wait"), default=0),
     "back_after_attempts": kinds.Count(9223372036854775807),
     "group_balance": kinds.Count(9223372036854775807),
+    "group_max_jobs": kinds.Count(9223372036854775807),
 }
 
 
@@ -73,6 +74,7 @@ class QueueOptions(TypedDict, total=False):
     cancel_mode: str
     back_after_attempts: int
     group_balance: int
+    group_max_jobs: int
 
 
 @dataclass(frozen=True)
@@ -109,3 +111,4 @@ class QueueInfo:
     cancel_mode: str = "now"
     back_after_attempts: int = 0
     group_balance: int = 0
+    group_max_jobs: int = 0

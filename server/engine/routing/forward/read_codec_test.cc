@@ -50,7 +50,7 @@ auto ReadTie(const ScheduleQuery& v) { return std::tie(v.queue, v.name, v.stale)
 auto ReadTie(const ScheduleListQuery& v) { return std::tie(v.queue, v.after, v.limit, v.stale); }
 auto ReadTie(const GroupListQuery& v) {
   return std::tie(v.queue, v.name, v.prefix, v.after, v.only_waiting, v.limit, v.stale,
-                  v.only_overridden);
+                  v.only_overridden, v.order);
 }
 auto ReadTie(const BatchListQuery& v) {
   return std::tie(v.queue, v.name, v.after_queue, v.after_name, v.only_running, v.limit, v.stale);
@@ -124,7 +124,8 @@ class RandomReads : public RandomValues {
         CatalogQuery{Text(), Text(), Limit() - 1, Flag()},
         ScheduleQuery{Text(), Text(), Flag()},
         ScheduleListQuery{Text(), {Text(), Text()}, Limit(), Flag()},
-        GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag(), Flag()},
+        GroupListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag(), Flag(),
+                       static_cast<GroupOrder>(Number() % 3)},
         BatchListQuery{Text(), Text(), Text(), Text(), Flag(), Limit(), Flag()},
         LaneListQuery{Text(), Limit(), Flag()},
         JobKeyQuery{Text(), "k" + Text(), Flag(), Number32(), Flag(), Flag(), Flag()},

@@ -136,11 +136,17 @@ void Fields(auto& io, Is<ScheduleListQuery> auto& value) {
 }
 
 void Fields(auto& io, Is<GroupListQuery> auto& value) {
-  auto& [queue, name, prefix, after, only_waiting, limit, stale, only_overridden] = value;
+  auto& [queue, name, prefix, after, only_waiting, limit, stale, only_overridden, order] = value;
   io(queue, name, prefix, after);
   FlagPair(io, only_waiting, only_overridden);
-  io(limit, stale);
-  io.Require(IsPageLimit(limit));
+  io(limit);
+  auto own_order = static_cast<uint8_t>(order);
+  bool has_order = own_order != 0;
+  FlagPair(io, stale, has_order);
+  if (has_order) io(own_order);
+  io.Require(IsPageLimit(limit) && has_order == (own_order != 0) &&
+             own_order <= static_cast<uint8_t>(GroupOrder::kAge));
+  if constexpr (kIsRead<decltype(value)>) order = static_cast<GroupOrder>(own_order);
 }
 
 void Fields(auto& io, Is<BatchListQuery> auto& value) {
@@ -373,8 +379,13 @@ void Fields(auto& io, Is<RateLimit> auto& value) {
   io.Require(value.valid());
 }
 void Fields(auto& io, Is<GroupOverrides> auto& value) {
-  auto& [max_reserved, max_rate, paused, paused_since] = value;
-  io(max_reserved, max_rate, paused, paused_since);
+  auto& [max_reserved, max_rate, paused, paused_since, max_jobs] = value;
+  bool has_max_jobs = max_jobs.has_value();
+  io(max_reserved, max_rate);
+  FlagPair(io, paused, has_max_jobs);
+  io(paused_since);
+  if (has_max_jobs) io(max_jobs);
+  io.Require(has_max_jobs == max_jobs.has_value());
 }
 void Fields(auto& io, Is<JobGroupView> auto& value) {
   auto& [name, counts, wait, wait_end, holding_job, next_job, next_created, overrides] = value;

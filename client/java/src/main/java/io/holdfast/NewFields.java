@@ -16,6 +16,7 @@ import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.FollowUp;
+import io.holdfast.v1.GroupOverrides;
 import io.holdfast.v1.JobFilter;
 import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.KickJobsRequest;
@@ -26,6 +27,7 @@ import io.holdfast.v1.Queue;
 import io.holdfast.v1.ReserveRequest;
 import io.holdfast.v1.SendMessageRequest;
 import io.holdfast.v1.Step;
+import io.holdfast.v1.UpdateGroupRequest;
 import io.holdfast.v1.UpdateQueueRequest;
 import java.util.Map;
 
@@ -69,6 +71,9 @@ final class NewFields {
       return in(m, known);
     }
     if (request instanceof ListGroupsRequest m) {
+      return in(m, known);
+    }
+    if (request instanceof UpdateGroupRequest m) {
       return in(m, known);
     }
     if (request instanceof UpdatePushRequest m) {
@@ -276,12 +281,32 @@ final class NewFields {
     if (known < 7 && m.getGroupBalance() != 0) {
       return 7;
     }
+    if (known < 8 && m.getGroupMaxJobs() != 0) {
+      return 8;
+    }
     return 0;
   }
 
   private static int in(ListGroupsRequest m, int known) {
     if (known < 7 && m.getOnlyOverridden()) {
       return 7;
+    }
+    if (known < 8 && m.getOrderValue() > 1) {
+      return 8;
+    }
+    return 0;
+  }
+
+  private static int in(UpdateGroupRequest m, int known) {
+    if (m.hasOverrides() && in(m.getOverrides(), known) > 0) {
+      return in(m.getOverrides(), known);
+    }
+    return 0;
+  }
+
+  private static int in(GroupOverrides m, int known) {
+    if (known < 8 && m.getMaxJobs() != 0) {
+      return 8;
     }
     return 0;
   }
