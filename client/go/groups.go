@@ -15,7 +15,7 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-// Special numbers of jobs for [GroupMaxReserved] and [GroupMaxRate].
+// Special numbers of jobs for [GroupMaxReserved], [GroupMaxJobs] and [GroupMaxRate].
 const (
 	// Unlimited exempts the group from its queue's limit.
 	Unlimited = math.MinInt32 + 1
@@ -39,22 +39,35 @@ type groupChange struct {
 	overrides pb.GroupOverrides
 	mask      fieldmaskpb.FieldMask
 
-	zeroReserved, zeroRate *warning
+	zeroReserved, zeroJobs, zeroRate *warning
 }
 
 // GroupMaxReserved sets how many of the group's jobs may be reserved at once, in place of the
 // queue's group_max_reserved. It also takes [Unlimited] or [Inherit].
 func GroupMaxReserved(jobs int) GroupOption {
 	return func(g *groupChange) error {
-		g.overrides.MaxReserved, g.mask.Paths = nil, append(g.mask.Paths, "max_reserved")
 		g.zeroReserved = zeroLimit("GroupMaxReserved", jobs)
-		if jobs >= 0 || jobs == Unlimited {
-			g.overrides.MaxReserved = proto.Uint64(uint64(max(jobs, 0)))
-		} else if jobs != Inherit {
-			return invalid("max_reserved", "is %d, but must be positive, Unlimited or Inherit", jobs)
-		}
-		return nil
+		return g.setCount("max_reserved", &g.overrides.MaxReserved, jobs)
 	}
+}
+
+// GroupMaxJobs sets how many jobs the group may have, in place of the queue's group_max_jobs. It
+// also takes [Unlimited] or [Inherit], and requires feature level 8.
+func GroupMaxJobs(jobs int) GroupOption {
+	return func(g *groupChange) error {
+		g.zeroJobs = zeroLimit("GroupMaxJobs", jobs)
+		return g.setCount("max_jobs", &g.overrides.MaxJobs, jobs)
+	}
+}
+
+func (g *groupChange) setCount(path string, field **uint64, jobs int) error {
+	*field, g.mask.Paths = nil, append(g.mask.Paths, path)
+	if jobs >= 0 || jobs == Unlimited {
+		*field = proto.Uint64(uint64(max(jobs, 0)))
+	} else if jobs != Inherit {
+		return invalid(path, "is %d, but must be positive, Unlimited or Inherit", jobs)
+	}
+	return nil
 }
 
 // GroupMaxRate sets the group's rate, in place of the queue's group_max_rate. Its Jobs may also be
@@ -111,6 +124,9 @@ func (z *readZeros) note(queue string, group *pb.JobGroup) *pb.JobGroup {
 	if own.MaxReserved != nil && *own.MaxReserved == 0 {
 		z.limits[groupLimit{queue, group.Name, "max_reserved"}] = true
 	}
+	if own.MaxJobs != nil && *own.MaxJobs == 0 {
+		z.limits[groupLimit{queue, group.Name, "max_jobs"}] = true
+	}
 	if own.MaxRate != nil && own.MaxRate.Jobs == 0 {
 		z.limits[groupLimit{queue, group.Name, "max_rate"}] = true
 	}
@@ -151,10 +167,11 @@ func (c *Client) UpdateGroup(
 		}
 	}
 	if change.mask.Normalize(); len(change.mask.Paths) == 0 {
-		return nil, invalid("options", "are missing; pass GroupMaxReserved or GroupMaxRate")
+		return nil, invalid("options", "are missing; pass GroupMaxReserved, GroupMaxJobs or GroupMaxRate")
 	}
 	zero := cmp.Or(
 		c.zeros.unlessRead(groupLimit{queue, group, "max_reserved"}, change.zeroReserved),
+		c.zeros.unlessRead(groupLimit{queue, group, "max_jobs"}, change.zeroJobs),
 		c.zeros.unlessRead(groupLimit{queue, group, "max_rate"}, change.zeroRate))
 	if err := c.warnOrReject(ctx, queue, zero); err != nil {
 		return nil, err
@@ -184,7 +201,8 @@ type GroupFilter struct {
 	OnlyOverridden bool   // Only groups with a limit or a pause that is set for them alone.
 }
 
-// Groups iterates over a queue's groups in the order of their names. It ends after an error.
+// Groups iterates over a queue's groups in the order of their names. It ends after an error. An
+// empty queue name stands for all queues.
 func (c *Client) Groups(
 	ctx context.Context, queue string, filter GroupFilter,
 ) iter.Seq2[*pb.JobGroup, error] {
@@ -192,6 +210,8 @@ func (c *Client) Groups(
 		Queue: queue, Name: filter.Name, Prefix: filter.Prefix,
 		OnlyWaiting: filter.OnlyWaiting, OnlyOverridden: filter.OnlyOverridden,
 	})
-	noted := func(group *pb.JobGroup) *pb.JobGroup { return c.zeros.note(queue, group) }
+	noted := func(group *pb.JobGroup) *pb.JobGroup {
+		return c.zeros.note(cmp.Or(queue, group.Queue), group)
+	}
 	return itemsOf(pages, (*pb.ListGroupsResponse).GetGroups, noted)
 }

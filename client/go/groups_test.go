@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -47,6 +48,11 @@ func TestGroupOverridesChangeOneAtATime(t *testing.T) {
 	equal(t, reserve(), 2)
 	equal(t, update(holdfast.GroupMaxReserved(holdfast.Inherit),
 		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.Inherit})), nil)
+
+	equal(t, update(holdfast.GroupMaxJobs(5)).GetMaxJobs(), 5)
+	_, err := f.hf.Enqueue(f.ctx, "q", 7, holdfast.Group("paid"))
+	equal(t, errors.Is(err, holdfast.ErrQueueFull), true)
+	equal(t, update(holdfast.GroupMaxJobs(holdfast.Inherit)), nil)
 
 	for field, option := range map[string]holdfast.GroupOption{
 		"options":      nil,

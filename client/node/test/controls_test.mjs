@@ -105,6 +105,17 @@ test('a group has its own limits, and an update changes only what it names', asy
   assert.deepEqual(await update({ maxRate: 'inherit' }), [undefined, undefined]);
 });
 
+test('a full group rejects its own jobs', async () => {
+  await hf.updateQueue('capped', { groupMaxJobs: 5 });
+  const limit = async (maxJobs) => (await hf.updateGroup('capped', 'a', { maxJobs })).maxJobs;
+  assert.equal(await limit(1), 1);
+  for (const group of ['a', 'b', 'b']) await hf.enqueue('capped', 'x', { group });
+  const full = { name: 'QueueFull', message: /'a' is full: its limit is 1 job/ };
+  await assert.rejects(hf.enqueue('capped', 'x', { group: 'a' }), full);
+  assert.deepEqual([await limit('unlimited'), await limit('inherit')], ['unlimited', undefined]);
+  await assert.rejects(all(hf.listGroups('')), /queue is empty/);
+});
+
 test('a paused group hands out nothing, and keeps its limits when it resumes', async () => {
   for (const group of ['a', 'b']) await hf.enqueue('paused', group, { group });
   await hf.updateGroup('paused', 'a', { maxReserved: 3 });

@@ -6,7 +6,7 @@ from unittest import mock
 
 from node_case import NodeTest, main
 
-from holdfast_queue import AsyncClient, FakeHoldfast, HoldfastError, RateLimit
+from holdfast_queue import AsyncClient, FakeHoldfast, HoldfastError, QueueFull, RateLimit
 
 
 class OverridesTest(NodeTest):
@@ -48,6 +48,17 @@ class OverridesTest(NodeTest):
         self.assertEqual((resumed.paused, resumed.paused_at), (False, None))
         self.assertEqual(len(self.hf.reserve(self.queue, max_jobs=100)), 2)
 
+    def test_a_full_group_raises_queue_full(self) -> None:
+        self.hf.update_queue(self.queue, group_max_jobs=1)
+        self.assertEqual(self.hf.update_group(self.queue, "big", max_jobs=2).max_jobs, 2)
+        for group in ("big", "big", "small"):
+            self.hf.enqueue(self.queue, "x", group=group)
+        with self.assertRaisesRegex(QueueFull, "'big' is full: its limit is 2 jobs"):
+            self.hf.enqueue(self.queue, "x", group="big")
+        self.assertEqual(self.hf.update_group(self.queue, "big", max_jobs="unlimited").max_jobs, 0)
+        self.hf.enqueue(self.queue, "x", group="big")
+        self.assertIsNone(self.hf.update_group(self.queue, "big", max_jobs="inherit").max_jobs)
+
 
 class RejectionTest(NodeTest):
     def test_wrong_arguments_name_their_cause(self) -> None:
@@ -57,6 +68,7 @@ class RejectionTest(NodeTest):
         self.assertRaisesRegex(TypeError, "RateLimit", update, "q", "a", max_rate=50)
         self.assertRaisesRegex(ValueError, "max_reserved must", update, "q", "a", max_reserved=-1)
         self.assertRaisesRegex(ValueError, "group is empty", self.hf.pause_group, "q", "")
+        self.assertRaisesRegex(ValueError, "queue is empty", list, self.hf.list_groups(""))
 
     def test_an_old_node_and_the_fake_say_so(self) -> None:
         unknown = HoldfastError("", code="UNIMPLEMENTED")

@@ -532,8 +532,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         *,
         max_reserved: int | Literal["inherit", "unlimited"] | None = None,
         max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None = None,
+        max_jobs: int | Literal["inherit", "unlimited"] | None = None,
     ) -> GroupInfo:
-        """Gives one group its own limits, in place of group_max_reserved and group_max_rate.
+        """Gives one group its own limits, in place of the queue's options that begin with group_.
 
             hf.update_group("mail", "tenant-42", max_reserved=20, max_rate=RateLimit(50))
 
@@ -544,7 +545,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         reason TOO_MANY_OVERRIDES.
         """
         return _groups.update_group(
-            self, queue, group, max_reserved=max_reserved, max_rate=max_rate
+            self, queue, group, max_reserved=max_reserved, max_rate=max_rate, max_jobs=max_jobs
         )
 
     def pause_group(self, queue: str, group: Group) -> GroupInfo:

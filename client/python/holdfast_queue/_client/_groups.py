@@ -16,7 +16,7 @@ from ._interfaces import Caller
 
 # By the number in the API.
 WAITS = (None, "buried", "retry", "hold", "limit", "run", "rate", "paused")
-_RESERVED_MAX = 2**63 - 1
+_COUNT_MAX = 2**63 - 1
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,8 @@ class GroupInfo:
     "unknown" for a reason that this package is too old for. None: nothing holds the group.
     holding_job_id: the job that it waits for. wait_ends_at: when the hold ends, the rate allows a
     job, the holding job is retried, or its lease expires.
-    max_reserved, max_rate: its own limits, as update_group takes them. None: the queue's applies.
+    max_reserved, max_rate, max_jobs: its own limits, as update_group takes them. None: the
+    queue's applies.
     paused, paused_at: whether and since when pause_group has stopped it.
     """
 
@@ -46,6 +47,7 @@ class GroupInfo:
     max_rate: RateLimit | None = None
     paused: bool = False
     paused_at: datetime | None = None
+    max_jobs: int | None = None
 
 
 def _to_info(group: Any) -> GroupInfo:
@@ -66,6 +68,7 @@ def _to_info(group: Any) -> GroupInfo:
         max_rate=rate if own.HasField("max_rate") else None,
         paused=own.paused,
         paused_at=time_of(group, "pause_time"),
+        max_jobs=own.max_jobs if own.HasField("max_jobs") else None,
     )
 
 
@@ -78,8 +81,8 @@ def _override(value: object, name: str) -> Any:
             return _override(0, name)
         limit = "a RateLimit such as RateLimit(50)" if name == "max_rate" else "a whole number"
         raise ValueError(f'{name} must be {limit}, "unlimited" or "inherit", not {value!r}')
-    if name == "max_reserved":
-        return whole(value, name, 0, _RESERVED_MAX)
+    if name != "max_rate":
+        return whole(value, name, 0, _COUNT_MAX)
     is_zero = value == 0 and not isinstance(value, bool)
     return Rate().to_field(RateLimit(0) if is_zero else value, name) or {"jobs": 0}
 
@@ -100,6 +103,8 @@ def list_groups(
         "only_waiting": flag(only_waiting, "only_waiting"),
         "only_overridden": flag(only_overridden, "only_overridden"),
     }
+    if not fields["queue"]:  # The node would list all queues, and a GroupInfo names none.
+        raise ValueError("queue is empty")
     token = ""
     while True:
         page = client.call("ListGroups", page_token=token, page_size=1000, **fields)
@@ -116,12 +121,13 @@ def update_group(
     *,
     max_reserved: int | Literal["inherit", "unlimited"] | None,
     max_rate: RateLimit | Literal[0, "inherit", "unlimited"] | None,
+    max_jobs: int | Literal["inherit", "unlimited"] | None,
 ) -> GroupInfo:
-    limits = {"max_reserved": max_reserved, "max_rate": max_rate}
+    limits = {"max_reserved": max_reserved, "max_rate": max_rate, "max_jobs": max_jobs}
     given = {name: _override(one, name) for name, one in limits.items() if one is not None}
     if not given:
         raise ValueError(
-            'pass max_reserved or max_rate: a limit, "unlimited", or "inherit" to follow '
+            'pass max_reserved, max_rate or max_jobs: a limit, "unlimited", or "inherit" to follow '
             "the queue's option again"
         )
     queue = text(queue, "queue")
@@ -154,6 +160,8 @@ def _read_group(client: Caller, queue: str, group: Any) -> GroupInfo:
     info = _to_info(group)
     if info.max_reserved == 0:
         client._warnings.note_zero(queue, info.name, "max_reserved")
+    if info.max_jobs == 0:
+        client._warnings.note_zero(queue, info.name, "max_jobs")
     if info.max_rate is not None and info.max_rate.jobs == 0:
         client._warnings.note_zero(queue, info.name, "max_rate")
     return info

@@ -29,6 +29,8 @@ export interface GroupInfo {
   maxReserved?: number | 'unlimited' | undefined;
   /** Its own rate. Undefined: the queue's `groupMaxRate` applies. */
   maxRate?: RateLimit | 'unlimited' | undefined;
+  /** Its own limit on jobs. Undefined: the queue's `groupMaxJobs` applies. */
+  maxJobs?: number | 'unlimited' | undefined;
   paused?: boolean;
   pausedAt?: Date | undefined;
 }
@@ -39,6 +41,8 @@ export interface UpdateGroupOptions {
   maxReserved?: number | 'unlimited' | 'inherit' | undefined;
   /** Replaces the queue's `groupMaxRate`. */
   maxRate?: RateLimit | 'unlimited' | 'inherit' | undefined;
+  /** Replaces the queue's `groupMaxJobs`. */
+  maxJobs?: number | 'unlimited' | 'inherit' | undefined;
 }
 
 export type GroupName = string | number | bigint;
@@ -61,12 +65,14 @@ const OPTIONS = new OptionNames<ListGroupsOptions>('listGroups', [
   'onlyWaiting',
   'onlyOverridden',
 ]);
+const PATHS = { maxReserved: 'max_reserved', maxRate: 'max_rate', maxJobs: 'max_jobs' };
 const UPDATE_OPTIONS = new OptionNames<UpdateGroupOptions>(
   'updateGroup',
-  ['maxReserved', 'maxRate'],
+  ['maxReserved', 'maxRate', 'maxJobs'],
   {
     'groupMaxReserved concurrency': "use 'maxReserved'",
     'groupMaxRate limiter': "use 'maxRate'",
+    groupMaxJobs: "use 'maxJobs'",
     paused: 'call pauseGroup or resumeGroup',
   },
 );
@@ -86,7 +92,7 @@ function toOverride<T>(
 }
 
 function toInfo(group: JobGroup): GroupInfo {
-  const { maxReserved, maxRate, paused = false } = group.overrides ?? {};
+  const { maxReserved, maxRate, maxJobs, paused = false } = group.overrides ?? {};
   return {
     name: group.name ?? '',
     ready: Number(group.ready ?? 0),
@@ -100,6 +106,7 @@ function toInfo(group: JobGroup): GroupInfo {
     waitEndsAt: fromTimestamp(group.waitEndTime),
     maxReserved: maxReserved === undefined ? undefined : Number(maxReserved) || 'unlimited',
     maxRate: maxRate && (fromRate(maxRate) ?? 'unlimited'),
+    maxJobs: maxJobs === undefined ? undefined : Number(maxJobs) || 'unlimited',
     paused,
     pausedAt: fromTimestamp(group.pauseTime),
   };
@@ -137,6 +144,8 @@ export async function* listGroups(
     onlyOverridden: optional(toFlag, onlyOverridden, 'onlyOverridden'),
     pageSize: 1_000,
   };
+  // The node would list all queues, and a GroupInfo names none.
+  if (request.queue === '') throw new TypeError('queue is empty');
   let pageToken = '';
   do {
     const page = await client.service.call('listGroups', { ...request, pageToken });
@@ -156,13 +165,16 @@ export async function updateGroup(
   const overrides = {
     maxReserved: toOverride(set.maxReserved, 'maxReserved', toUint64, 0n),
     maxRate: toOverride(set.maxRate, 'maxRate', toRate, {}),
+    maxJobs: toOverride(set.maxJobs, 'maxJobs', toUint64, 0n),
   };
-  const isZero = overrides.maxReserved === 0n && Number(set.maxReserved) === 0;
-  if (isZero || overrides.maxRate?.jobs === 0) {
-    const detail = `The group ${show(group)} gets a ${isZero ? 'maxReserved' : 'maxRate'} of 0.`;
+  const zero = (['maxReserved', 'maxJobs'] as const).find(
+    (name) => overrides[name] === 0n && Number(set[name]) === 0,
+  );
+  if (zero !== undefined || overrides.maxRate?.jobs === 0) {
+    const detail = `The group ${show(group)} gets a ${zero ?? 'maxRate'} of 0.`;
     client.giveWarning('zero_is_unlimited', toText(queue, 'queue'), detail);
   }
-  const mask = Object.keys(set).map((name) => (name === 'maxRate' ? 'max_rate' : 'max_reserved'));
+  const mask = Object.keys(set).map((name) => PATHS[name as keyof typeof PATHS]);
   return overrideGroup(client, queue, group, overrides, mask);
 }
 

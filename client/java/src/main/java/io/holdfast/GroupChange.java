@@ -65,6 +65,26 @@ public final class GroupChange {
     return this;
   }
 
+  /** Sets how many jobs the group may have, in all states together. It must be at least 1. */
+  public GroupChange maxJobs(long jobs) {
+    Checks.that(jobs > 0, "maxJobs must be at least 1, not " + jobs
+        + "; use noMaxJobs to lift the limit");
+    change("max_jobs").setMaxJobs(jobs);
+    return this;
+  }
+
+  /** Exempts the group from the queue's group_max_jobs. */
+  public GroupChange noMaxJobs() {
+    change("max_jobs").setMaxJobs(0);
+    return this;
+  }
+
+  /** Makes the group follow the queue's group_max_jobs again. */
+  public GroupChange inheritMaxJobs() {
+    change("max_jobs").clearMaxJobs();
+    return this;
+  }
+
   void paused(boolean paused) {
     change("paused").setPaused(paused);
   }

@@ -32,6 +32,9 @@ class GroupsAndTopicsTest extends WithNode {
     assertEquals(0, free.getMaxReserved() + free.getMaxRate().getJobs());
     assertEquals(free.toBuilder().clearMaxRate().build(), update(GroupChange::inheritMaxRate));
     update(GroupChange::inheritMaxReserved);
+    assertEquals(7, update(group -> group.maxJobs(7)).getMaxJobs());
+    assertTrue(update(GroupChange::noMaxJobs).hasMaxJobs());
+    update(GroupChange::inheritMaxJobs);
     assertEquals(0, counts().getOverriddenGroups());
     assertThrows(IllegalArgumentException.class, () -> update(group -> group.maxReserved(0)));
   }
