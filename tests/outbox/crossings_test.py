@@ -57,6 +57,23 @@ class Crossings(GateCase):
         self.assertRegex(self.command("status").stdout, rf"{self.queue} +4 +\S+s +0 +QUEUE_FULL")
         self.assertEqual(self.work(5), items)
 
+    def test_full_group_keeps_its_order_and_blocks_no_other(self):
+        self.hf.update_queue(self.queue, group_max_jobs=2)
+        self.hf.pause_group(self.queue, "full")
+        self.add(*range(2500), group="full")  # These fill more than one call.
+        self.add("a", group="other")
+        self.add("b")
+        self.relay()
+        self.drain(left=2498)
+        self.await_obstacle("The group 'full' is full")
+        self.add("c", group="other")
+        self.assertEqual(sorted(self.work(3)), ["a", "b", "c"])
+        self.hf.resume_group(self.queue, "full")
+        self.assertEqual(self.work(4), [0, 1, 2, 3])
+        self.hf.update_group(self.queue, "full", max_jobs="unlimited")
+        self.drain()
+        self.assertEqual((self.data(), self.refusals()), (list(range(4, 2500)), []))
+
     def test_job_that_can_never_fit_is_set_aside(self):
         self.hf.update_queue(self.queue, max_bytes=1000)
         self.add(Item(b"x" * 1000, group="a"), b"x" * 1000, Item(1, group="b"))

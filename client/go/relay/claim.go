@@ -38,8 +38,10 @@ type claim struct {
 }
 
 // backoff is the wait after a try without progress.
-func (c claim) backoff() time.Duration {
-	return min(25*time.Millisecond<<min(c.Stalls, 10), 5*time.Second)
+func (c claim) backoff() time.Duration { return backoffAfter(c.Stalls) }
+
+func backoffAfter(stalls int) time.Duration {
+	return min(25*time.Millisecond<<min(stalls, 10), 5*time.Second)
 }
 
 // claimOf returns the queue's claim, and creates an idle one if there is none.

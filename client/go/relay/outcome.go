@@ -30,6 +30,19 @@ type outcome struct {
 	reasons   []string // one for each refused row
 	obstacle  string   // why the other rows wait
 	newSeries bool
+
+	skipped    int              // the rows that wait for room in their group
+	fullGroups map[string]int64 // the first such row of each group
+}
+
+func (o *outcome) skip(group string, id int64) {
+	if o.fullGroups == nil {
+		o.fullGroups = map[string]int64{}
+	}
+	if _, isKnown := o.fullGroups[group]; !isKnown {
+		o.fullGroups[group] = id
+	}
+	o.skipped++
 }
 
 func (o *outcome) refuse(reason string, ids ...int64) {
@@ -51,8 +64,11 @@ func (o *outcome) distrust(ids []int64) {
 
 func (o outcome) finished() int { return len(o.accepted) + len(o.refused) }
 
+// isThrough is true if no row of the claim holds up the later rows of its queue.
+func (o outcome) isThrough(c claim) bool { return o.finished()+o.skipped == len(c.RowIDs) }
+
 func (o outcome) wait(c claim) time.Duration {
-	if o.finished() > 0 {
+	if o.finished() > 0 || o.isThrough(c) {
 		return 0
 	}
 	return c.backoff()
@@ -81,6 +97,9 @@ func executed(c claim, results []*holdfastv1.EnqueueResult) outcome {
 			}
 		case errors.Is(err, holdfast.ErrQueueFull):
 			o.obstacle = describe(err)
+			if group := fullGroupOf(result); group != "" {
+				o.skip(group, c.RowIDs[i])
+			}
 		default:
 			o.refuse(describe(err), c.RowIDs[i])
 		}

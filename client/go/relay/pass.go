@@ -27,6 +27,7 @@ type pass struct {
 	queue       string
 	snapshot    string // of the scan that found last
 	after, last int64
+	skipped     []string // groups that are full. See full_groups.go
 }
 
 func (p *pass) end() { p.after = p.last }
@@ -175,7 +176,8 @@ func (r *relay) record(ctx context.Context, p *pass, c claim, o outcome) (time.D
 		r.logRefusal(c.Queue, o.refused, o.reasons[0])
 	}
 	r.logObstacle(c, o.obstacle)
-	if o.finished() == len(c.RowIDs) {
+	r.skipFullGroups(p, o)
+	if o.isThrough(c) {
 		p.after = max(p.after, c.RowIDs[len(c.RowIDs)-1])
 	} else if o.finished() == 0 {
 		p.end()

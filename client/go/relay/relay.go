@@ -56,6 +56,7 @@ type relay struct {
 	log     *slog.Logger
 	wakeups chan struct{}
 	health  health
+	full    fullGroups
 	isSlow  atomic.Bool // the latest call had a late response, or none
 
 	passes   chan struct{} // a semaphore of passesMax
@@ -169,6 +170,7 @@ func (r *relay) startPasses(ctx, work context.Context) error {
 			r.active.Store(found.Queue, true)
 			r.running.Go(func() {
 				p := &pass{queue: found.Queue, snapshot: found.Snapshot, last: found.LastID}
+				p.skipped = r.full.resting(found.Queue)
 				r.runPass(ctx, work, p)
 				r.active.Delete(found.Queue)
 				<-r.passes
@@ -184,7 +186,8 @@ func (r *relay) startPasses(ctx, work context.Context) error {
 // runPass gives up its slot after each step, so queues take turns.
 func (r *relay) runPass(ctx, work context.Context, p *pass) {
 	for p.after < p.last && acquire(ctx, r.calls) {
-		r.health.steps.Store(p.queue, time.Now())
+		began := time.Now()
+		r.health.steps.Store(p.queue, began)
 		wait, err := r.step(work, p)
 		r.health.steps.Delete(p.queue)
 		<-r.calls
@@ -196,6 +199,10 @@ func (r *relay) runPass(ctx, work context.Context, p *pass) {
 			}
 			pause(ctx, retryPause)
 			return
+		}
+		if p.after >= p.last && len(p.skipped) > 0 {
+			// The last step may have read past all skipped rows.
+			wait = max(wait, min(skippingRest+4*time.Since(began), 5*time.Second))
 		}
 		pause(ctx, wait)
 	}

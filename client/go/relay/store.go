@@ -138,6 +138,7 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 				+ coalesce(octet_length(dedup_key), 0) AS size
 			FROM holdfast_outbox
 			WHERE refusal IS NULL AND queue = ANY (ARRAY[$1::text]) AND id > $2 AND id <= $3
+				AND coalesce(group_name, '') <> ALL ($7::text[])
 			ORDER BY queue, id LIMIT $4),
 		summed AS (
 			SELECT *, sum(size) OVER queued <= $5 AS fits, row_number() OVER queued AS place
@@ -153,5 +154,5 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 			date_part('epoch', ttl), date_part('epoch', dedup_window),
 			date_part('epoch', max_delay), date_part('epoch', keep_finished)
 		FROM summed WHERE fits OR place = 1 ORDER BY queue, id`,
-		p.queue, p.after, p.last, rowsMax, bytesMax, p.snapshot)
+		p.queue, p.after, p.last, rowsMax, bytesMax, p.snapshot, p.skipped)
 }
