@@ -364,6 +364,27 @@ class Groups(Case):
         self.assertEqual(overrides(running), overrides(old))
         self.assertNotEqual(self.lab.back_up(old, "changed")["digest"], digest)
 
+    def test_full_group_leaves_out_only_its_own_jobs(self) -> None:
+        old = self.lab.start("old", "--shards", "1").wait_ready()
+        for _ in range(3):
+            old.enqueue("mail", *[{"group": "big"}] * 400)
+        old.enqueue("mail", {"group": "small"})
+        old.call("UpdateQueue", queue={"name": "mail", "group_max_jobs": 1})
+        old.call("UpdateGroup", queue="mail", group="big", overrides={"max_jobs": 2})
+        self.lab.back_up(old, "backup")
+        running = self.lab.start("running", "--shards", "1").wait_ready()
+        restore = ("restore", "backup", "--endpoint", running.address, "--queue", "mail")
+
+        def ready() -> list[int]:
+            return [group.ready for group in running.call("ListGroups", queue="mail").groups]
+
+        self.refused("'big' is full: its limit is 2 jobs", *restore)
+        self.assertEqual(ready(), [2, 1])
+        self.assertEqual(running.call("GetQueue", name="mail").group_max_jobs, 1)
+        running.call("UpdateGroup", queue="mail", group="big", overrides={"max_jobs": 0})
+        self.lab.run("backup", *restore)
+        self.assertEqual(ready(), [1200, 1])
+
     def test_cluster_of_a_lower_level_refuses_groups(self) -> None:
         old = self.lab.start("old", "--shards", "1").wait_ready()
         old.enqueue("tenants", {"group": "acme"})

@@ -5,6 +5,7 @@ import unittest
 from typing import Any
 
 from tests.api.cli.apply_case import ApplyCase
+from tests.harness.wait import wait_until
 
 RATE = {"jobs": 50, "period": "1s", "burst": 1}
 
@@ -50,6 +51,53 @@ class OverridesTest(ApplyCase):
         self.assertEqual(self.stored(), {"a": {"paused": True}})
         self.assertIn("has no jobs", self.cli("queue", "group", "resume", "q", "a").stderr)
         self.assertEqual(self.stored(), {})
+
+    def test_a_full_group_is_named_by_the_error_and_by_why(self) -> None:
+        self.cli("queue", "set", "q", "--group-max-jobs", 1)
+        self.assertEqual(self.group("set q a --max-jobs 2"), {"max_jobs": 2})
+        self.cli("enqueue", "q", "x", "--group", "a", "--count", 2)
+        self.cli("enqueue", "q", "x", "--group", "b")
+        self.assertIn("'a' is full: its limit is 2 jobs",
+                      self.cli("enqueue", "q", "x", "--group", "a", codes=[1]).stderr)
+        full = [one for one in self.ask("why", "q")["causes"] if one["kind"] == "group_full"]
+        self.assertEqual([one["group"] for one in full], ["a", "b"])
+        self.assertIn("max-jobs: 2", self.cli("export").stdout)
+        self.assertEqual(self.group("reset q a"), {})
+
+    def test_the_schedule_of_a_full_group_holds_up_no_other(self) -> None:
+        self.group("set q full --max-jobs 1")
+        for name in "full", "free":
+            self.cli("schedule", "set", name, "--queue", "q", "--every", "1s", "--group", name)
+
+        def jobs() -> dict[str, int]:
+            return {each["name"]: each["ready"] for each in self.ask("queue", "groups", "q")}
+
+        wait_until(lambda: jobs().get("free", 0) >= 4)
+        self.assertEqual(jobs()["full"], 1)
+        self.group("reset q full")
+        wait_until(lambda: jobs()["full"] > 1)
+
+    def test_one_tenant_is_found_and_paused_in_all_queues(self) -> None:
+        for queue, group, count in ("mail", "a", 1), ("sms", "a", 3), ("pdf", "b", 2):
+            self.cli("enqueue", queue, "x", "--group", group, "--count", count)
+        self.cli("enqueue", "plain", "x")
+
+        def queues(*flags: str) -> list[str]:
+            return [each["queue"] for each in self.ask("queue", "groups", "--all-queues", *flags)]
+
+        self.assertEqual(queues("--sort", "backlog"), ["sms", "pdf", "mail"])
+        self.assertEqual(queues("a"), ["mail", "sms"])
+        self.group("pause sms a")
+        paused = self.ask("queue", "group", "pause", "--all-queues", "a")
+        self.assertEqual([paused[key] for key in ("changed", "unchanged", "failed")],
+                         [["mail", "pdf"], ["sms"], []])
+        self.assertIn("holdfast queue group resume pdf a",
+                      self.cli("queue", "groups", "--all-queues", "--waiting").stdout)
+        self.assertEqual(self.cli("queue", "group", "resume", "--all-queues", "a").stdout, "".join(
+            f"group a of queue {queue}: resumed\n" for queue in ("mail", "pdf", "sms")))
+        for line in ("groups", "groups q a --all-queues", "groups q --sort age --limit 1001",
+                     "group pause a", "group pause q a --all-queues", "group resume --all-queues"):
+            self.cli("queue", *line.split(), codes=[2])
 
     def test_a_pause_is_shown_with_the_command_that_ends_it(self) -> None:
         name = "-it's"

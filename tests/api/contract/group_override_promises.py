@@ -100,7 +100,7 @@ class Overrides(GroupContract):
     @promise("QueueCounts.overridden_groups", "with or without jobs")
     @promise("QueueCounts.paused_groups", "Those among them that are paused.")
     def test_groups_without_jobs_are_counted_and_listed(self) -> None:
-        self.assertEqual(self.override("a", "*"), v1.JobGroup(name="a"))
+        self.assertEqual(self.override("a", "*"), v1.JobGroup(name="a", queue=self.queue))
         self.assert_refused(self.refusal("GetQueue", name=self.queue), "NOT_FOUND",
                             "QUEUE_NOT_FOUND")
         self.override("a", max_reserved=0)

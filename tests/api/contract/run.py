@@ -29,6 +29,8 @@ MODULES = (
     "group_promises",
     "group_crossing_promises",
     "group_override_promises",
+    "group_cap_promises",
+    "group_list_promises",
     "complete_promises",
     "child_promises",
     "message_promises",

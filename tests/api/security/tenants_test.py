@@ -91,6 +91,23 @@ class Tenants(InFolder):
             self.check_hidden(token, method)
         self.assertEqual(client.call("Manage/GetOverview")["queues"], "4")
 
+    def test_groups_come_only_from_queues_that_the_caller_may_inspect(self) -> None:
+        node = self.node
+        for name in ("a.1", "a-hidden", "c", "c.hidden"):
+            for group in ("x", "y"):
+                node.add_job(name, group=group)
+        client = node.grpc(node.token("a", "inspect:a.*,inspect:c,work:*"))
+        for order in ("GROUP_ORDER_NAME", "GROUP_ORDER_BACKLOG", "GROUP_ORDER_AGE"):
+            groups = client.call("ListGroups", order=order, name="x")["groups"]
+            self.assertEqual(sorted(group["queue"] for group in groups), ["a.1", "c"])
+        # This token continues within a-hidden.
+        first = node.admin.call("ListGroups", page_size=1)
+        self.assertEqual(first["groups"][0]["queue"], "a-hidden")
+        rest = client.call("ListGroups", page_token=first["next_page_token"])
+        self.assertEqual([group["queue"] for group in rest["groups"]], ["a.1", "a.1", "c", "c"])
+        self.assertEqual(node.grpc(node.token("b", "work:*")).code("ListGroups"),
+                         "PERMISSION_DENIED")
+
     def check_hidden(self, token: str, method: str, **fields: Any) -> None:
         wait_until(lambda: "hidden" in str(self.node.admin.call(method, **fields)))
         self.assertNotIn("hidden", str(self.node.grpc(token).call(method, **fields)), method)
