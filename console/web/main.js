@@ -15,6 +15,8 @@ import { clusterView } from './views/cluster.js';
 import { failuresView } from './views/failures.js';
 import { findView } from './views/find.js';
 import { followUpsView } from './views/follow_ups.js';
+import { groupView } from './views/group.js';
+import { groupsView } from './views/groups.js';
 import { jobView } from './views/job.js';
 import { keyView } from './views/key.js';
 import { loginView, readSession, sessionButton } from './views/login.js';
@@ -28,6 +30,7 @@ import { tokensView } from './views/tokens.js';
 import { transitView } from './views/transit.js';
 import { workersView } from './views/workers.js';
 import { workflowView } from './views/workflow.js';
+import { workflowsView } from './views/workflows.js';
 
 /** @import { Child } from './lib/dom.js' */
 /** @import { Params } from './lib/route.js' */
@@ -35,12 +38,14 @@ import { workflowView } from './views/workflow.js';
 const TIME_UPDATE_MS = 5_000;
 
 /**
- * Views without a parent appear in the navigation.
- * @type {{name: string, draw: (params: Params) => Child, parent?: string}[]}
+ * Views without a parent appear in the navigation. Their key is their initial by default.
+ * @type {{name: string, draw: (params: Params) => Child, parent?: string, key?: string}[]}
  */
 const VIEWS = [
   { name: 'overview', draw: overviewView },
   { name: 'queues', draw: queuesView },
+  { name: 'groups', draw: groupsView },
+  { name: 'workflows', draw: workflowsView, key: 'l' },
   { name: 'failures', draw: failuresView },
   { name: 'workers', draw: workersView },
   { name: 'schedules', draw: schedulesView },
@@ -49,7 +54,8 @@ const VIEWS = [
   { name: 'cluster', draw: clusterView },
   { name: 'queue', draw: queueView, parent: 'queues' },
   { name: 'job', draw: jobView, parent: 'queues' },
-  { name: 'workflow', draw: workflowView, parent: 'queues' },
+  { name: 'workflow', draw: workflowView, parent: 'workflows' },
+  { name: 'group', draw: groupView, parent: 'groups' },
   { name: 'find', draw: findView, parent: 'queues' },
   { name: 'key', draw: keyView, parent: 'queues' },
   { name: 'follow-ups', draw: followUpsView, parent: 'queues' },
@@ -60,12 +66,12 @@ const VIEWS = [
   { name: 'tokens', draw: tokensView, parent: 'cluster' },
   { name: 'login', draw: loginView, parent: 'overview' },
 ];
-const SECTIONS = VIEWS.filter(({ parent }) => !parent).map(({ name }) => name);
+const SECTIONS = VIEWS.filter(({ parent }) => !parent);
 
 const search = h('input', {
   type: 'search',
   'aria-label': 'Find',
-  placeholder: 'Find a job or queue  /',
+  placeholder: 'Job, queue or group  /',
 });
 let loginNeeded = false;
 let previousKey = '';
@@ -80,7 +86,9 @@ function drawView() {
   document.title = visibleText(`${params.id ?? params.queue ?? capitalize(name)} · Holdfast`);
   show(
     byId('views'),
-    SECTIONS.map((each) => tab(href(each), capitalize(each), each === (current?.parent ?? name))),
+    SECTIONS.map(({ name: each }) =>
+      tab(href(each), capitalize(each), each === (current?.parent ?? name)),
+    ),
   );
   revealCurrentTabs(byId('views'));
   try {
@@ -102,7 +110,9 @@ function find(event) {
   const text = search.value.trim();
   search.value = '';
   const [, queue = route().params.queue, key] = /^(?:(\S+)\s+)?key:\s*(.+)$/i.exec(text) ?? [];
-  if (key) go(href('key', { queue, key }));
+  const [, name] = /^group:\s*(.+)$/i.exec(text) ?? [];
+  if (name) go(href('group', { name }));
+  else if (key) go(href('key', { queue, key }));
   else if (/^[1-9]\d{0,15}$/.test(text)) go(href('job', { id: text }));
   else if (text) go(href('find', { text, queue }));
 }
@@ -121,9 +131,9 @@ function onKey(event) {
     target instanceof Element &&
     target.closest('input:not([type=checkbox]), textarea, select, dialog');
   if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
-  const section = previousKey === 'g' && SECTIONS.find((name) => name[0] === key);
-  previousKey = key;
-  if (section) go(href(section));
+  const section = previousKey === 'g' && SECTIONS.find((each) => (each.key ?? each.name[0]) === key);
+  previousKey = section ? '' : key;
+  if (section) go(href(section.name));
   else if (key === '/') search.focus();
   else if (key === 'r') drawView();
   else if (key === 'j' || key === 'k') focusRow(key === 'j' ? 1 : -1);

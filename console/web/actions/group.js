@@ -38,15 +38,15 @@ function limitFields(label, name, { own, ofQueue }, inputs) {
  * @param {Api.Queue} queue
  * @param {Partial<Api.GroupOverrides>} overrides
  */
-function overrideFields({ group_max_reserved, group_max_rate }, overrides) {
-  const { max_reserved, max_rate, paused } = overrides;
+function overrideFields({ group_max_reserved, group_max_rate, group_max_jobs }, overrides) {
+  const { max_reserved, max_rate, max_jobs, paused } = overrides;
   const unlessZero = (count = '0') => (Number(count) ? count : '');
-  const own = max_reserved === undefined ? undefined : Number(max_reserved);
+  const own = (count = '') => (count ? Number(count) : undefined);
   return [
     limitFields(
       'Limit on reserved jobs',
       'reserved_limit',
-      { own, ofQueue: unlessZero(group_max_reserved) },
+      { own: own(max_reserved), ofQueue: unlessZero(group_max_reserved) },
       [field('Max reserved jobs', 'reserved', { value: unlessZero(max_reserved) })],
     ),
     limitFields(
@@ -58,8 +58,14 @@ function overrideFields({ group_max_reserved, group_max_rate }, overrides) {
         field('Burst', 'burst', { value: max_rate?.burst || '', hint: 'Empty: 1.' }),
       ],
     ),
+    limitFields(
+      'Limit on the backlog',
+      'jobs_limit',
+      { own: own(max_jobs), ofQueue: unlessZero(group_max_jobs) },
+      [field('Max jobs', 'jobs', { value: unlessZero(max_jobs), hint: 'Rejects further jobs.' })],
+    ),
     choice('State', 'state', { active: 'Active', paused: 'Paused' }, paused ? 'paused' : 'active'),
-    note('Current leases continue, and producers can still enqueue.'),
+    note('During a pause, current leases continue, and producers can still enqueue.'),
   ];
 }
 
@@ -72,6 +78,7 @@ function toOverrides(values) {
   const overrides = {
     max_reserved: values.reserved_limit === 'none' ? '0' : undefined,
     max_rate: values.rate_limit === 'none' ? {} : undefined,
+    max_jobs: values.jobs_limit === 'none' ? '0' : undefined,
     paused: values.state === 'paused',
   };
   // The API reads 0 as no limit, which is the opposite of what someone who types it wants.
@@ -80,6 +87,10 @@ function toOverrides(values) {
   if (values.reserved_limit === 'own') {
     overrides.max_reserved = parseCount(values.reserved);
     if (!Number(overrides.max_reserved)) throw tooLow('Max reserved jobs');
+  }
+  if (values.jobs_limit === 'own') {
+    overrides.max_jobs = parseCount(values.jobs);
+    if (!Number(overrides.max_jobs)) throw tooLow('Max jobs');
   }
   if (values.rate_limit === 'own') {
     overrides.max_rate = { ...parseRate(values.rate), burst: Number(parseCount(values.burst)) };

@@ -3,12 +3,12 @@
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { commandLine, parseDuration, plural, seconds } from '../lib/format.js';
-import { hasLevel, LEVEL_OF_HISTORY } from '../lib/level.js';
+import { LEVEL_OF_HISTORY } from '../lib/level.js';
 import { reload } from '../lib/route.js';
 import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
-import { banner } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
+import { levelBanner } from '../parts/level_banner.js';
 import { notify } from '../parts/notices.js';
 
 /** @param {string} name */
@@ -48,14 +48,8 @@ export function historyCommand(queue = 'QUEUE') {
 export async function historyOffBanner(name) {
   const queue = await call('Holdfast/GetQueue', { name }).catch(ignoring(404));
   if (seconds(queue?.keep_finished) > 0) return undefined;
-  if ((await hasLevel(LEVEL_OF_HISTORY)) === false) {
-    return banner(
-      'warning',
-      `History needs feature level ${LEVEL_OF_HISTORY}. When all nodes run this version, run `,
-      h('code', {}, 'holdfast cluster upgrade'),
-      '. After that, no node can go back to an older version.',
-    );
-  }
+  const tooLow = await levelBanner('History needs', LEVEL_OF_HISTORY);
+  if (tooLow) return tooLow;
   return box(
     'banner spread accent',
     h(

@@ -103,7 +103,7 @@ export function sendMessage(id, awaited = '') {
     title: `Send a message to job ${id}`,
     content: [
       field('Name', 'name', { value: awaited, required: true }),
-      textArea('Data', 'text'),
+      textArea('Data', 'text', '', undefined, { autofocus: Boolean(awaited) }),
       choice('Format', 'as', { json: 'JSON', text: 'Text' }),
     ],
     confirm: 'Send',

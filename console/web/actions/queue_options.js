@@ -26,6 +26,7 @@ const HINTS = {
   cancel_mode: 'Wait: when its handler has stopped.',
   dead_letter_queue: 'Gets the jobs that run out of attempts or time.',
   group_balance: '1 shares the workers evenly. Empty: groups take turns.',
+  group_max_jobs: 'Keeps one tenant from filling the queue.',
   keep_finished: 'Such as 7d. Empty: no history.',
   keep_finished_max_jobs: 'The oldest records go first.',
   max_attempts: 'A number, or unlimited.',
@@ -37,6 +38,7 @@ const LIMITS = [
   'max_jobs',
   'max_rate',
   'max_reserved',
+  'group_max_jobs',
   'group_max_rate',
   'group_max_reserved',
 ];

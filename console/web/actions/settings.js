@@ -6,8 +6,8 @@ import { facts } from '../parts/elements.js';
 import { choice } from '../parts/forms.js';
 
 const KEYS = {
-  '/': 'Find a job or queue',
-  'g, then a letter': 'Go to the view with that initial: g q opens Queues',
+  '/': 'Find a job, queue or group',
+  'g, then a letter': 'Go to the view with that initial: g q opens Queues. g l opens Workflows',
   'j and k': 'Next and previous row',
   r: 'Refresh',
   '?': 'Open this dialog',

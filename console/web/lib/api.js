@@ -34,6 +34,16 @@ export function ignoring(...statuses) {
 }
 
 /**
+ * Whether a node lacks the call or one of its fields, as it may during an upgrade.
+ * @param {unknown} error
+ */
+export function isTooOld(error) {
+  if (!(error instanceof ApiError)) return false;
+  if (error.status === 400) return / has no field /.test(error.message);
+  return (error.status === 404 || error.status === 501) && !error.reason;
+}
+
+/**
  * @param {string} path Relative to the page, so that a proxy can serve the console under a prefix.
  * @param {object} [request] Without one, the method is GET.
  * @param {AbortSignal} [signal]
@@ -55,11 +65,14 @@ export async function send(path, request, signal) {
   if (response.ok && answer) return answer;
   if (response.status === 401 && path.startsWith('v1/'))
     dispatchEvent(new Event('unauthenticated'));
-  throw new ApiError(
+  const error = new ApiError(
     answer?.message ?? `The answer is not JSON (HTTP status ${response.status}).`,
     response.status,
     answer?.details?.[0]?.reason,
   );
+  if (answer && isTooOld(error))
+    error.message = `This needs a newer version of Holdfast on every node. ${error.message}`;
+  throw error;
 }
 
 /**

@@ -33,17 +33,23 @@ export function bodyText(data, { cut = false } = {}) {
   }
 }
 
+/** @param {string} text */
+export function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Indents JSON, and leaves other text alone. It changes only white space, because parsed values
  * would lose the digits of large numbers.
  * @param {string} text
  */
 export function indentJson(text) {
-  try {
-    JSON.parse(text);
-  } catch {
-    return text;
-  }
+  if (!isJson(text)) return text;
   let depth = 0;
   const newline = (step = 0) => `\n${'  '.repeat(Math.min((depth += step), INDENT_DEPTH_MAX))}`;
   return text.replace(JSON_TOKEN, (token) => {

@@ -53,7 +53,7 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /**
- * @param {'svg' | 'path' | 'rect'} tag
+ * @param {'svg' | 'path' | 'rect' | 'line' | 'text' | 'title'} tag
  * @param {Attributes} attributes
  * @param {Children} children
  */

@@ -5,6 +5,8 @@ import { call, ignoring } from './api.js';
 export const LEVEL_OF_OUTBOX = 6;
 export const LEVEL_OF_HISTORY = 6;
 export const LEVEL_OF_PLACEMENT = 6;
+export const LEVEL_OF_WORKFLOWS = 7;
+export const LEVEL_OF_EDITS = 8;
 
 // A level never falls, and a token that may not read it would be refused again.
 let level = 0;

@@ -2,7 +2,7 @@
 
 import { call, ignoring } from './api.js';
 import { bodyText, decodeBody } from './body.js';
-import { words } from './format.js';
+import { seconds, words } from './format.js';
 
 export const RESULT_BYTES = 100;
 export const UNDECIDED = /^(open|waiting|retrying)$/;
@@ -26,6 +26,8 @@ const EVENTS = { message: 'arrived', restart: 'done', 'on abort': 'registered' }
  * @property {string} state
  * @property {string} [queue]
  * @property {string} [start]
+ * @property {number} [since] When the row before its first one took effect, in ms since 1970.
+ * @property {string} [stop] When its timer was cancelled.
  * @property {Api.Step} [row] The row that decided it.
  * @property {number} [offset] Of that row.
  * @property {boolean} [reset]
@@ -41,6 +43,8 @@ export class StepList {
   #last;
   #rows = 0;
   #lastMicros = '';
+  #lastTime = 0;
+  #sleepEnd = 0;
   #messageIds = new Set();
   #receives = '';
 
@@ -96,6 +100,10 @@ export class StepList {
     const { name, queue, time, message_id, result } = row;
     const kind = words(String(row.kind));
     this.#lastMicros = row.log_micros;
+    const stored = Date.parse(time ?? '');
+    const since = Math.max(this.#lastTime, this.#sleepEnd <= stored ? this.#sleepEnd : 0);
+    this.#lastTime = stored;
+    if (kind === 'sleep') this.#sleepEnd = stored + 1000 * seconds(row.delay);
     if (kind === 'note' && name === 'receives') {
       const names = bodyText(decodeBody(result?.value ?? ''), { cut: true }) ?? '';
       this.#receives = names.replaceAll('\n', ' or ') + (result?.omitted_bytes ? '…' : '');
@@ -104,7 +112,7 @@ export class StepList {
       const state = message_id && this.#messageIds.has(message_id) ? 'repeat' : EVENTS[kind];
       for (const id of [message_id, ...row.received_ids]) this.#messageIds.add(id);
       const key = `\n${kind === 'message' ? offset : kind}`;
-      const event = { name, kind, state, queue, row, offset };
+      const event = { name, kind, state, queue, row, offset, since };
       this.all.set(key, event);
       this.collapsed.set(key, event);
     }
@@ -112,11 +120,12 @@ export class StepList {
     // A reset step stays until it runs again, because its failure explains the burial.
     if (kind === 'reset' && step) step.reset = true;
     if (kind === 'fired' && step?.state === 'waiting') step.state = 'done';
-    if (kind === 'cancel' && step?.state === 'waiting') step.state = 'cancelled';
+    if (kind === 'cancel' && step?.state === 'waiting')
+      Object.assign(step, { state: 'cancelled', stop: time });
     const after = kind === 'end' ? ['call', words(row.outcome)] : AFTER[kind];
     if (!after && kind !== 'call') return;
     if (!step || step.reset) {
-      step = this.#last = { name, kind: 'call', state: 'open', queue, start: time };
+      step = this.#last = { name, kind: 'call', state: 'open', queue, start: time, since };
       this.#place(step);
     }
     if (after && (!step.row || step.state === 'retrying'))

@@ -1,7 +1,7 @@
 import { messageOf } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { refresh } from '../lib/live.js';
-import { hrefWith, route } from '../lib/route.js';
+import { go, hrefWith, route } from '../lib/route.js';
 
 /** @import { Attributes, Child } from '../lib/dom.js' */
 /** @typedef {Record<string, string>} Values The contents of a form's fields, by name. */
@@ -41,9 +41,11 @@ export function field(label, name, { hint, ...attributes } = {}) {
  * @param {string} name
  * @param {string} [value]
  * @param {string} [hint]
+ * @param {Attributes} [attributes]
  */
-export function textArea(label, name, value, hint) {
-  return labeled(label, h('textarea', { name, rows: 3, spellcheck: 'false' }, value), hint);
+export function textArea(label, name, value, hint, attributes) {
+  const area = h('textarea', { name, rows: 3, spellcheck: 'false', ...attributes }, value);
+  return labeled(label, area, hint);
 }
 
 /**
@@ -145,4 +147,18 @@ export function searchBox(label) {
     reloadSoon();
   };
   return input;
+}
+
+/**
+ * A choice for the URL's parameter `order`.
+ * @param {Record<string, string>} orders Labels by value.
+ * @param {string} current
+ */
+export function orderBox(orders, current) {
+  const options = Object.entries(orders).map(([value, label]) =>
+    h('option', { value, selected: value === current }, label),
+  );
+  const select = h('select', { 'aria-label': 'Order' }, options);
+  select.onchange = () => go(hrefWith({ order: select.value }));
+  return select;
 }

@@ -1,7 +1,9 @@
-// The tail of a handler's log, which the libraries append to the stack of a failure.
+// The tail of a handler's log. The libraries send it while the job runs, and append it to the stack
+// of a failure.
 
 import { h } from '../lib/dom.js';
 import { splitStack } from '../lib/format.js';
+import { time } from '../lib/time.js';
 import { card, note, subheading } from './elements.js';
 
 /** @param {{progress?: string, log?: string}} parts */
@@ -25,15 +27,23 @@ export function stackAndLog(record) {
 }
 
 /**
- * The newest log of a job's failures. Undefined if none has one.
+ * The log of the running attempt, or else the newest log of a failure.
  * @param {Api.Job} job
  */
-export function logCard({ failure_records }) {
+export function logCard({ state, attempts, log, failure_records }) {
+  if (log) {
+    const source = note(`Of running attempt ${attempts}, sent `, time(log.time));
+    return card(subheading('Log', source), logBlock({ log: log.text }), note('The last lines only.'));
+  }
   const newest = failure_records
     .map(({ attempt, stack }) => ({ attempt, ...splitStack(stack) }))
     .filter(({ log }) => log !== undefined)
     .at(-1);
-  return (
-    newest && card(subheading('Log', note(`Of failed attempt ${newest.attempt}`)), logBlock(newest))
-  );
+  const missing =
+    state === 'JOB_STATE_RESERVED' &&
+    note(
+      'The running attempt has no log here. Its handler has not called job.log, its worker or a node is older than 0.4.0, or the node that had the log is down or has restarted.',
+    );
+  const source = newest && note(`Of failed attempt ${newest.attempt}`);
+  return (newest || missing) && card(subheading('Log', source), newest && logBlock(newest), missing);
 }

@@ -8,9 +8,10 @@ import { link, note } from './elements.js';
  * @template Row
  * @typedef {object} Column
  * @property {string} title
+ * @property {Child} [head] Replaces the title in the table's head.
  * @property {(row: Row) => Child} cell
- * @property {'text' | 'text named' | 'number' | 'tight'} [kind] Only text wraps. On a phone, text
- *   has no title unless it is named.
+ * @property {'text' | 'text named' | 'text track' | 'number' | 'tight'} [kind] Only text wraps. On
+ *   a phone, text has no title unless it is named.
  * @property {string} [sort] A link to the list in this column's order.
  */
 
@@ -22,11 +23,11 @@ import { link, note } from './elements.js';
  *   refreshes.
  */
 export function table(columns, rows, { key, empty }) {
-  const head = columns.map(({ title, kind, sort }) =>
+  const head = columns.map(({ title, head, kind, sort }) =>
     h(
       'th',
       { class: kind, scope: 'col', 'aria-sort': sort === hrefWith({}) && 'other' },
-      sort ? link(sort, title) : title,
+      sort ? link(sort, title) : (head ?? title),
     ),
   );
   const body = rows.map((row) => {

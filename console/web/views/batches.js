@@ -5,12 +5,13 @@ import { call, ignoring } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { STATES } from '../lib/filter.js';
 import { capitalize, number, plural } from '../lib/format.js';
-import { hasLevel, LEVEL_OF_OUTBOX } from '../lib/level.js';
+import { LEVEL_OF_OUTBOX } from '../lib/level.js';
 import { live } from '../lib/live.js';
 import { go, href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { batchLink, batchProgress, batchState } from '../parts/batch_progress.js';
 import { banner, card, facts, groupName, heading, link, queueLink } from '../parts/elements.js';
+import { levelBanner } from '../parts/level_banner.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
 
@@ -41,14 +42,8 @@ async function drawBatches({ queue, running, page }) {
     page_size: PAGE_SIZE,
     page_token: page,
   });
-  if (batches.length === 0 && (await hasLevel(LEVEL_OF_OUTBOX)) === false) {
-    return banner(
-      'warning',
-      `Batches need feature level ${LEVEL_OF_OUTBOX}. When all nodes run this version, run `,
-      h('code', {}, 'holdfast cluster upgrade'),
-      '. After that, no node can go back to an older version.',
-    );
-  }
+  const tooLow = batches.length === 0 && (await levelBanner('Batches need', LEVEL_OF_OUTBOX));
+  if (tooLow) return tooLow;
   const columns = COLUMNS.filter(({ title }) => !queue || title !== 'Queue');
   const empty = next_page_token
     ? 'No match among the batches examined so far.'

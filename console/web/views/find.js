@@ -1,4 +1,4 @@
-// Searches the names of queues, and the attributes or bodies of jobs, in bounded rounds.
+// Searches the names of groups and queues, and the attributes or bodies of jobs, in bounded rounds.
 
 import { call, ignoring } from '../lib/api.js';
 import { box, show } from '../lib/dom.js';
@@ -21,6 +21,7 @@ import { attributesPreview, bodyPreview } from '../parts/job_body.js';
 import { stateBadge } from '../parts/job_state.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { table } from '../parts/table.js';
+import { groupMatch } from './group.js';
 import { PREVIEWS } from './job_list.js';
 import { keyHint } from './key.js';
 import { queueTable } from './queues.js';
@@ -191,6 +192,7 @@ export function findView({ text = '', queue }) {
   return [
     scopedHeading(`Find "${text}"`, queue),
     keyHint(text, queue),
+    groupMatch(text),
     !isAttribute && [
       subheading('Queues', link(href('queues', { search: text }), 'All matches')),
       live(async () => {

@@ -1,4 +1,5 @@
-// The groups of one queue (docs/groups.md), and why they wait. failures.js has the failure groups.
+// The groups (docs/groups.md) of one queue or of all, and why they wait. failures.js has the failure
+// groups.
 
 import { chooseGroup, editGroup, groupPauseButton } from '../actions/group.js';
 import { deleteJob, retryJob } from '../actions/job.js';
@@ -12,8 +13,9 @@ import { live } from '../lib/live.js';
 import { go, href, hrefWith, route } from '../lib/route.js';
 import { now, time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { badge, banner, groupLink, groupName, jobLink, link, note } from '../parts/elements.js';
-import { searchBox } from '../parts/forms.js';
+import { badge, banner, groupLink, groupName, heading, jobLink, link, note, queueLink } from '../parts/elements.js';
+import { orderBox, searchBox } from '../parts/forms.js';
+import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
 
 /** @import { Child } from '../lib/dom.js' */
@@ -29,6 +31,7 @@ import { pager, table } from '../parts/table.js';
  */
 
 const PAGE_SIZE = 50;
+const ORDERS = { backlog: 'Most jobs', age: 'Oldest ready job', name: 'By name' };
 
 /** Only a suspension ends more than 15 years from now. */
 const isSuspension = (end = '') => Date.parse(end) - now() > 15 * 365 * 86_400_000;
@@ -155,34 +158,41 @@ export function stoppedGroupsBanner({ name: queue, counts }) {
 }
 
 /** @param {Api.GroupOverrides} overrides */
-function overridesText({ max_reserved, max_rate, paused }) {
+function overridesText({ max_reserved, max_rate, max_jobs, paused }) {
   const reserved = Number(max_reserved) ? `Max ${number(max_reserved)}` : 'Unlimited';
   const burst = max_rate && max_rate.burst > 1 ? `, burst ${number(max_rate.burst)}` : '';
   return [
     paused && badge('paused', 'warning'),
     max_reserved && h('p', {}, `${reserved} reserved`),
     max_rate && h('p', {}, max_rate.jobs ? `Max ${rate(max_rate)}${burst}` : 'No rate limit'),
+    max_jobs && h('p', {}, Number(max_jobs) ? `Max ${plural(max_jobs, 'job')}` : 'Unlimited jobs'),
   ];
 }
 
+/** @param {Api.JobGroup} group */
+export const jobsOf = (group) => STATES.reduce((sum, state) => sum + Number(group[state]), 0);
+
 /**
- * @param {string} queue
+ * @param {string} [omit] "Group" or "Queue", if all rows have the same one.
  * @returns {Column<{group: Api.JobGroup, wait?: Wait}>[]}
  */
-function columns(queue) {
+function columns(omit) {
   return [
     {
       title: 'Group',
       kind: 'text',
-      cell: ({ group }) =>
-        groupLink(queue, STATES.find((state) => Number(group[state])) ?? 'ready', group.name),
+      cell: ({ group: { queue, name }, group }) =>
+        omit
+          ? groupLink(queue, STATES.find((state) => Number(group[state])) ?? 'ready', name)
+          : link(href('group', { name }), groupName(name)),
     },
+    { title: 'Queue', kind: 'text named', cell: ({ group }) => queueLink(group.queue) },
     ...STATES.map((state) => ({
       title: capitalize(state),
       kind: /** @type {const} */ ('number'),
       cell: (/** @type {{group: Api.JobGroup}} */ { group }) => {
         const tone = state === 'buried' ? 'bad' : 'accent';
-        const target = href('queue', { queue, state, job_group: group.name });
+        const target = href('queue', { queue: group.queue, state, job_group: group.name });
         const count = Number(group[state]);
         return h('a', { href: target, class: count ? tone : 'muted' }, number(count));
       },
@@ -201,7 +211,7 @@ function columns(queue) {
     {
       title: 'Actions',
       kind: 'tight',
-      cell: ({ group: { name, overrides }, wait }) => [
+      cell: ({ group: { queue, name, overrides }, wait }) => [
         box(
           'row',
           button('Set limits', () => editGroup(queue, name)),
@@ -213,34 +223,64 @@ function columns(queue) {
   ];
 }
 
-/** @param {string} queue */
-async function drawGroups(queue) {
-  const { search, waiting, overridden, page } = route().params;
-  const { groups, next_page_token } = await call('Holdfast/ListGroups', {
+/**
+ * @param {Api.JobGroup[]} groups
+ * @param {{omit?: string, empty?: string}} options
+ */
+export function groupTable(groups, { omit, empty }) {
+  return table(
+    columns(omit).filter(({ title }) => title !== omit),
+    groups.map((group) => ({ group, wait: waitOf(group.queue, group) })),
+    { key: ({ group }) => `${group.queue} ${group.name}`, empty },
+  );
+}
+
+/** @param {string} order */
+async function drawGroups(order) {
+  const { queue, search, waiting, overridden, page } = route().params;
+  const isRanked = order !== 'name';
+  // An older node rejects the fields that it lacks, and can still list one queue by name.
+  const response = await call('Holdfast/ListGroups', {
     queue,
     prefix: search,
     only_waiting: Boolean(waiting),
     only_overridden: Boolean(overridden),
     page_size: PAGE_SIZE,
     page_token: page,
+    order: isRanked ? /** @type {Api.GroupOrder} */ (`GROUP_ORDER_${order.toUpperCase()}`) : undefined,
+    allow_partial: queue ? undefined : true,
   });
-  const rows = groups.map((group) => ({ group, wait: waitOf(queue, group) }));
-  const empty = next_page_token
-    ? 'No match among the groups examined so far.'
-    : `No ${waiting ? 'waiting ' : ''}groups ${overridden ? 'with overrides ' : ''}found.`;
+  const { groups, next_page_token, incomplete, missing_shards = [] } = response;
+  const empty =
+    next_page_token || incomplete
+      ? 'No match among the groups examined so far.'
+      : `No ${waiting ? 'waiting ' : ''}groups ${overridden ? 'with overrides ' : ''}found.`;
+  const isCut = isRanked && groups.length === PAGE_SIZE;
   return [
-    table(columns(queue), rows, { key: ({ group }) => group.name, empty }),
-    pager(plural(groups.length, 'group'), next_page_token, {
-      label: groups.length < PAGE_SIZE ? 'Search further' : undefined,
-    }),
+    missingShards(missing_shards),
+    incomplete &&
+      banner(
+        'warning',
+        'There are too many groups to compare them all, so some may be missing. Type the start of a name, or open the Groups tab of a queue.',
+      ),
+    isRanked &&
+      groups.some((group) => !group.queue) &&
+      banner('warning', "This list is by name, because the queue's leader is too old to sort it."),
+    groupTable(
+      groups.map((group) => ({ ...group, queue: queue ?? group.queue })),
+      { omit: queue && 'Queue', empty },
+    ),
+    pager(
+      isCut ? `Only the top ${PAGE_SIZE}. The order by name has all.` : plural(groups.length, 'group'),
+      next_page_token,
+      { label: groups.length < PAGE_SIZE ? 'Search further' : undefined },
+    ),
   ];
 }
 
-/**
- * @param {string} queue
- * @param {Params} params
- */
-export function groupList(queue, params) {
+/** @param {Params} params */
+export function groupList(params) {
+  const { queue, order = queue ? 'name' : 'backlog' } = params;
   const filters = { waiting: 'Only groups that wait', overridden: 'Only groups with overrides' };
   const checkboxes = Object.entries(filters).map(([name, label]) => {
     const checked = Boolean(params[name]);
@@ -250,9 +290,17 @@ export function groupList(queue, params) {
   return [
     box(
       'spread',
-      box('row', searchBox('Name starts with'), checkboxes),
-      button('Limit or pause a group', () => chooseGroup(queue)),
+      box('row', searchBox('Name starts with'), orderBox(ORDERS, order), checkboxes),
+      queue && button('Limit or pause a group', () => chooseGroup(queue)),
     ),
-    live(() => drawGroups(queue)),
+    live(() => drawGroups(order)),
+  ];
+}
+
+/** @param {Params} params */
+export function groupsView(params) {
+  return [
+    heading('Groups', note('Each row is one group, such as a tenant, in one queue.')),
+    groupList(params),
   ];
 }

@@ -1,9 +1,10 @@
 // One job, or its record: its progress or result, its body, and its timeline.
 
 import { bulk } from '../actions/bulk.js';
+import { editButton } from '../actions/edit_job.js';
 import { historyCommand, historyOffBanner } from '../actions/history.js';
 import { cancelJob, canRetry, deleteJob, rerunJob, retryJob, sendMessage } from '../actions/job.js';
-import { call, ignoring } from '../lib/api.js';
+import { call, ignoring, isTooOld } from '../lib/api.js';
 import { box } from '../lib/dom.js';
 import {
   bytes,
@@ -161,8 +162,8 @@ function progressCard(job) {
 function actions(job, cancelMode) {
   const { id, queue, origin } = job;
   const state = words(job.state);
-  if (state === 'finished')
-    return button('Run again', () => rerunJob(job, (copy) => go(href('job', { id: copy }))));
+  const open = (/** @type {string} */ copy) => go(href('job', { id: copy }));
+  if (state === 'finished') return button('Run again', () => rerunJob(job, open));
   if (job.cancel_requested) return undefined;
   const send = job.step_count > 0 && button('Send message', () => sendMessage(id));
   if (state === 'reserved')
@@ -175,6 +176,7 @@ function actions(job, cancelMode) {
       !job.set_aside &&
       !job.pending_until &&
       button('Retry', () => retryJob(id), 'primary'),
+    editButton(job, open),
     origin && button('Send back', () => bulk('return', selection)),
     !workflowLink(job) && !job.pending_until && button('Move', () => bulk('move', selection)),
     button('Delete', () => deleteJob(job), 'danger'),
@@ -276,7 +278,7 @@ function drawUnknown(id) {
     banner(
       'muted',
       'There is no such job, and no record of it. It may have finished, become a dead letter, or been moved or deleted. ',
-      link(href('find', { text: id }), `Search queues and bodies for "${id}"`),
+      link(href('find', { text: id }), `Search groups, queues and bodies for "${id}"`),
     ),
     banner(
       'accent',
@@ -298,7 +300,8 @@ export function jobView({ id = '', more, page }) {
   const why = new WhyCard({ job_id: id });
   const inTransit = new TransitJobPage(id, page);
   async function draw() {
-    const found = await call('Holdfast/Peek', request)
+    const found = await call('Holdfast/Peek', { ...request, with_log: true })
+      .catch((error) => (isTooOld(error) ? call('Holdfast/Peek', request) : Promise.reject(error)))
       .catch(ignoring(404))
       .catch((error) => {
         why.explainFailure();

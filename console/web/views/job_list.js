@@ -2,6 +2,7 @@
 // moment when it was drawn is the bound of its bulk actions.
 
 import { bulk, verbLabel } from '../actions/bulk.js';
+import { editButton } from '../actions/edit_job.js';
 import { historyOffBanner, purgeRecords } from '../actions/history.js';
 import { canRetry, rerunJob, retryJob } from '../actions/job.js';
 import { call } from '../lib/api.js';
@@ -148,11 +149,12 @@ function toRow(job, state) {
     action: box('row'),
   };
   const retry = () => retryJob(job.id).then(() => settle(row, badge('retried', 'good')));
-  const rerun = () => rerunJob(job, (id) => settle(row, h('span', {}, 'Copy: ', jobLink(id))));
+  const showCopy = (/** @type {string} */ id) => settle(row, h('span', {}, 'Copy: ', jobLink(id)));
   show(
     row.action,
     canRetry(state) && !job.suspend_time && !job.pending_until && button('Retry', retry),
-    state === 'finished' && button('Run again', rerun),
+    editButton(job, showCopy),
+    state === 'finished' && button('Run again', () => rerunJob(job, showCopy)),
   );
   return row;
 }

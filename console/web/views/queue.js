@@ -77,7 +77,7 @@ function tabs({ name: queue, counts }, params) {
     ),
     tab(href('queue', { queue, tab: 'batches' }), 'Batches', current === 'batches'),
     tab(href('transit', { queue }), 'In transit', false),
-    ['failures', 'workers', 'schedules'].map((view) =>
+    ['workflows', 'failures', 'workers', 'schedules'].map((view) =>
       tab(href(view, { queue }), capitalize(view), false),
     ),
   );
@@ -282,7 +282,7 @@ export function queueView(params) {
       body,
     ];
   });
-  if (params.tab === 'groups') return [top, groupList(name, params)];
+  if (params.tab === 'groups') return [top, groupList(params)];
   if (params.tab === 'batches') return [top, batchList(params)];
   return [top, why?.spare, state && jobList(name, state, params, groupField)];
 }

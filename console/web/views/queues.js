@@ -6,12 +6,12 @@ import { call } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { capitalize, number, plural, rate, seconds, span } from '../lib/format.js';
 import { live } from '../lib/live.js';
-import { go, href, hrefWith, route } from '../lib/route.js';
+import { href, route } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { sparkline } from '../parts/charts.js';
 import { badge, heading, note, queueLink } from '../parts/elements.js';
-import { searchBox } from '../parts/forms.js';
+import { orderBox, searchBox } from '../parts/forms.js';
 import { stoppedBanner } from '../parts/stopped_shards.js';
 import { pager, table } from '../parts/table.js';
 
@@ -160,14 +160,7 @@ export function queueTable(queues, stoppedShards, search) {
 
 /** @param {Params} params */
 export function queuesView({ order = 'trouble' }) {
-  const sort = h(
-    'select',
-    { 'aria-label': 'Order' },
-    Object.entries(ORDERS).map(([value, label]) =>
-      h('option', { value, selected: value === order }, label),
-    ),
-  );
-  sort.onchange = () => go(hrefWith({ order: sort.value }));
+  const sort = orderBox(ORDERS, order);
   return [
     heading('Queues', searchBox('Filter by name'), sort, button('Enqueue', enqueue)),
     live(async () => {

@@ -1,20 +1,21 @@
-// A job's steps and children as a tree, in the words of `holdfast jobs tree`.
+// A job's steps and children as a tree, in the words of `holdfast jobs tree`, or on a timeline.
 
 import { cancelJob, finishJob, retryJob, retryStep, sendMessage } from '../actions/job.js';
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { errorText, fineSpan, number, seconds, shorten } from '../lib/format.js';
 import { live, refresh } from '../lib/live.js';
-import { href, route } from '../lib/route.js';
+import { href, hrefWith, route } from '../lib/route.js';
 import { RESULT_BYTES } from '../lib/steps.js';
 import { now } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { banner, groupName, heading, jobLink, link, note, queueLink } from '../parts/elements.js';
+import { banner, groupName, heading, jobLink, link, note, queueLink, tab } from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
 import { resultBlock, resultPreview } from '../parts/job_body.js';
 import { stackAndLog } from '../parts/job_log.js';
 import { wordBadge } from '../parts/job_state.js';
 import { table } from '../parts/table.js';
+import { timelineOf } from './workflow_timeline.js';
 import { LINES_MAX, PAGE_SIZE, readLines, stateOf } from './workflow_tree.js';
 
 /** @import { Line, Node } from './workflow_tree.js' */
@@ -65,7 +66,7 @@ function timeTaken({ kind, state, start = '', row, job, items }) {
 }
 
 /** @param {Line} line */
-function resultCell({ node, parent }) {
+function resultCell({ node, owner }) {
   const { row, job, items, whole, offset } = node;
   if (items) {
     const states = [...items.values()].map(({ state }) => state);
@@ -78,7 +79,7 @@ function resultCell({ node, parent }) {
   const result = row?.failure ? undefined : (row ?? job?.end)?.result;
   const isFine = stateOf(node) === 'done' || job?.suspend_time;
   const error = errorText(row ? row.failure : isFine ? undefined : job?.failure_records.at(-1));
-  const request = { job_id: parent, offset };
+  const request = { job_id: owner?.id, offset };
   const toggle = async () =>
     (node.whole = whole ? undefined : (await call('Holdfast/ListSteps', request)).steps[0]);
   const isCut = error || result?.omitted_bytes || result?.format === 'RESULT_FORMAT_LOST';
@@ -97,10 +98,11 @@ function resultCell({ node, parent }) {
 }
 
 /** @param {Line} line */
-function actionsCell({ node: { job, row, kind, name, state, reset }, parent, inBuried }) {
+function actionsCell({ node: { job, row, kind, name, state, reset }, owner }) {
+  const parent = owner?.id ?? '';
   if (kind === 'receive')
     return button('Send message', () => sendMessage(parent, name.split(' or ')[0]));
-  if (inBuried && row && state === 'failed' && !reset)
+  if (owner?.state === 'JOB_STATE_BURIED' && row && state === 'failed' && !reset)
     return button('Run again', () => retryStep(parent, name));
   if (!job || row || job.end || job.cancel_requested) return undefined;
   const isChild = job.parent_id !== '0';
@@ -115,10 +117,12 @@ function actionsCell({ node: { job, row, kind, name, state, reset }, parent, inB
   );
 }
 
-/** @type {import('../parts/table.js').Column<Line>[]} */
+/** @type {import('../parts/table.js').Column<Line>} */
+const STATE = { title: 'State', cell: ({ node }) => wordBadge(stateOf(node)) };
+/** @type {(typeof STATE)[]} */
 const DETAILS = [
   { title: 'Kind', cell: ({ node }) => node.kind },
-  { title: 'State', cell: ({ node }) => wordBadge(stateOf(node)) },
+  STATE,
   {
     title: 'Job',
     cell: ({ node: { job, row } }) => (job ? jobLink(job.id) : row?.child_id.replace(/^0$/, '')),
@@ -128,17 +132,18 @@ const DETAILS = [
   { title: 'Result', kind: 'text', cell: resultCell },
   { title: 'Actions', kind: 'tight', cell: actionsCell },
 ];
-/** @type {typeof DETAILS} */
-const COLUMNS = [
+
+/** @type {(details: typeof DETAILS) => typeof DETAILS} */
+const columns = (details) => [
   { title: 'Step', kind: 'text', cell: stepCell },
-  ...DETAILS.map((each) => ({
+  ...details.map((each) => ({
     ...each,
     cell: (/** @type {Line} */ line) => !line.total && each.cell(line),
   })),
 ];
 
 /** @param {import('../lib/route.js').Params} params */
-export function workflowView({ id = '' }) {
+export function workflowView({ id = '', tab: current }) {
   /** @type {Node} */
   const root = { name: '', kind: 'job', state: 'open', open: true };
   const request = { job_id: id, with_finished: true, body_bytes_max: RESULT_BYTES };
@@ -148,18 +153,26 @@ export function workflowView({ id = '' }) {
     Object.assign(root, { job, name: job.queue, queue: job.queue, start: job.create_time });
     const lines = await readLines(root, route().params.search);
     const parent = link(href('workflow', { id: job.parent_id }), `job ${job.parent_id}`);
+    const timeline = current === 'timeline' ? timelineOf(lines) : undefined;
     return [
       job.step && banner('accent', 'This is the step ', groupName(job.step), ' of ', parent, '.'),
-      table(COLUMNS, lines, {
-        key: ({ node, parent, total }) =>
-          [parent, node.kind, !total, node.name, node.kind === 'message' && node.offset].join(),
+      table(columns(timeline ? [STATE, ...timeline.columns] : DETAILS), lines, {
+        key: ({ node, owner, total }) =>
+          [owner?.id, node.kind, !total, node.name, node.kind === 'message' && node.offset].join(),
         empty: '',
       }),
       lines.length >= LINES_MAX && note('The table is full. Close some steps to see others.'),
+      timeline?.legend,
     ];
   }
   return [
     heading(['Workflow of job ', jobLink(id)], searchBox('Find a step')),
+    h(
+      'nav',
+      { 'aria-label': 'Parts of the workflow' },
+      tab(hrefWith({ tab: undefined }), 'Steps', !current),
+      tab(hrefWith({ tab: 'timeline' }), 'Timeline', Boolean(current)),
+    ),
     live(draw, INTERVAL_MS),
   ];
 }

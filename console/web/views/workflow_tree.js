@@ -10,8 +10,8 @@ import { stateWord } from '../parts/job_state.js';
  *   list?: StepList, open?: boolean, page?: number, whole?: Api.Step}} Node
  */
 /**
- * With a total, the line turns the pages of the node's steps.
- * @typedef {{node: Node, parent: string, depth: number, total?: number, inBuried?: boolean}} Line
+ * The owner has the step. With a total, the line turns the pages of the node's steps.
+ * @typedef {{node: Node, owner?: Api.Job, depth: number, total?: number}} Line
  */
 
 export const PAGE_SIZE = 25;
@@ -73,13 +73,15 @@ export async function readLines(root, search) {
   const queues = new Map();
   /**
    * @param {Node} node
-   * @param {string} parent
    * @param {number} depth
+   * @param {Api.Job} [owner]
    */
-  async function add(node, parent, depth, inBuried = false) {
+  async function add(node, depth, owner) {
     if (lines.length >= LINES_MAX) return;
-    lines.push({ node, parent, depth, inBuried });
+    lines.push({ node, owner, depth });
     const { job, items } = node;
+    // The failed items of a buried job have the button to run them again.
+    if (items && node.state === 'failed' && owner?.bury_time) node.open ??= true;
     if (!node.open) return;
     // A child that was sent again has a new id.
     if (job && node.list?.id !== job.id) node.list = new StepList(job.id);
@@ -91,16 +93,15 @@ export async function readLines(root, search) {
         : [...((items ?? list?.collapsed)?.values() ?? [])];
     all.forEach(settleMap);
     const total = all.length;
-    if (total > PAGE_SIZE) lines.push({ node, parent, depth: depth + 1, total });
+    if (total > PAGE_SIZE) lines.push({ node, owner, depth: depth + 1, total });
     node.page = Math.max(0, Math.min(node.page ?? 0, Math.ceil(total / PAGE_SIZE) - 1));
     const first = node.page * PAGE_SIZE;
     const chosen = new Set([...all].sort((a, b) => rank(a) - rank(b)).splice(first, PAGE_SIZE));
     const steps = all.filter((step) => chosen.has(step));
-    const id = job?.id ?? parent;
+    const id = (job ?? owner)?.id ?? '';
     await Promise.all(steps.map((step) => findChild(step, id, queues)));
-    for (const step of steps)
-      await add(step, id, depth + 1, job ? job.state === 'JOB_STATE_BURIED' : inBuried);
+    for (const step of steps) await add(step, depth + 1, job ?? owner);
   }
-  await add(root, '', 0);
+  await add(root, 0);
   return lines;
 }

@@ -1,0 +1,133 @@
+// The list of workflows, in one queue or in all.
+
+import { retryJob, sendMessage } from '../actions/job.js';
+import { call } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { capitalize, errorText, plural, shorten, words } from '../lib/format.js';
+import { LEVEL_OF_WORKFLOWS } from '../lib/level.js';
+import { live } from '../lib/live.js';
+import { href, hrefWith } from '../lib/route.js';
+import { StepList } from '../lib/steps.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { banner, groupName, link, note, queueLink, scopedHeading, tab } from '../parts/elements.js';
+import { wordBadge } from '../parts/job_state.js';
+import { levelBanner } from '../parts/level_banner.js';
+import { pager, table } from '../parts/table.js';
+
+/** @import { Params } from '../lib/route.js' */
+
+const PAGE_SIZE = 50;
+const ERROR_LENGTH_MAX = 140;
+
+/** @param {Api.Job} job */
+function stateOf({ state }) {
+  if (state === 'JOB_STATE_DELAYED') return 'waiting';
+  return state === 'JOB_STATE_BURIED' || state === 'JOB_STATE_FINISHED' ? 'failed' : 'running';
+}
+
+/** @param {Api.Job} job */
+function details(job) {
+  const { state, open_children, suspend_time, wake_after, wake_time } = job;
+  const error = shorten(errorText(job.failure_records.at(-1)), ERROR_LENGTH_MAX);
+  if (stateOf(job) === 'failed')
+    return [
+      h('p', { class: 'bad' }, error || capitalize(words(job.buried_reason))),
+      note(time(job.end?.time ?? job.bury_time)),
+    ];
+  if (state === 'JOB_STATE_READY') return 'Ready for a worker';
+  if (state === 'JOB_STATE_RESERVED') return job.progress?.text || 'A worker has it';
+  if (job.set_aside) return 'Waits for a newer worker';
+  if (!suspend_time)
+    return [job.failures ? 'Retries ' : 'Wakes ', time(job.ready_time), job.failures > 0 && note(error)];
+  // Only the steps say whether it waits for a message, and the list does not read them.
+  const other = wake_after > 0 ? 'a message or a timer' : 'a timer';
+  return [
+    open_children ? plural(open_children, 'open child', 'open children') : `Waits for ${other}`,
+    note('Suspended ', time(suspend_time), wake_time && [' · Next timer ', time(wake_time)]),
+  ];
+}
+
+/** @param {Api.Job} job */
+function actions(job) {
+  const { id, state, suspend_time, wake_after } = job;
+  if (state === 'JOB_STATE_BURIED') return button('Retry', () => retryJob(id));
+  const send = async () => {
+    const awaited = (await new StepList(id).read(job)).collapsed.get('');
+    sendMessage(id, awaited?.name.split(' or ')[0]);
+  };
+  return suspend_time && wake_after > 0 && button('Send message', send);
+}
+
+/** @type {import('../parts/table.js').Column<Api.Job>[]} */
+const COLUMNS = [
+  { title: 'Workflow', kind: 'tight', cell: ({ id }) => link(href('workflow', { id }), id) },
+  { title: 'State', kind: 'tight', cell: (job) => wordBadge(stateOf(job)) },
+  {
+    title: 'Queue',
+    kind: 'text',
+    cell: ({ queue, group }) => [queueLink(queue), group && note('Group ', groupName(group))],
+  },
+  { title: 'Details', kind: 'text', cell: details },
+  { title: 'Started', cell: ({ create_time }) => time(create_time) },
+  { title: 'Actions', kind: 'tight', cell: actions },
+];
+
+/** @param {Api.ListWorkflowsResponse} response */
+function partBanner({ incomplete_queues: queues, omits_queues }) {
+  const links = queues.map((queue, i) => [i > 0 && ', ', link(hrefWith({ queue }), queue)]);
+  return (
+    (queues.length > 0 || omits_queues) &&
+    banner(
+      'accent',
+      'This is only a part. ',
+      queues.length > 0 && ['There may be more workflows in ', links, '. '],
+      omits_queues &&
+        'Some queues were not examined, because there are too many or a shard is unavailable. Each queue has its own Workflows tab.',
+    )
+  );
+}
+
+/** @param {Params} params */
+async function drawWorkflows({ queue, state, page }) {
+  const response = await call('Manage/ListWorkflows', {
+    queue,
+    state: /** @type {Api.WorkflowState} */ (
+      `WORKFLOW_STATE_${state?.toUpperCase() ?? 'UNSPECIFIED'}`
+    ),
+    page_size: PAGE_SIZE,
+    page_token: page,
+  });
+  const { jobs, next_page_token, scanned_jobs } = response;
+  const tooLow = jobs.length === 0 && (await levelBanner('Workflows need', LEVEL_OF_WORKFLOWS));
+  if (tooLow) return tooLow;
+  const part = partBanner(response);
+  const empty =
+    part || next_page_token
+      ? 'No match among the jobs examined so far.'
+      : `No ${state ?? ''} workflows found. A job appears here once it has a step.`;
+  return [
+    part,
+    table(COLUMNS, jobs, { key: ({ id }) => id, empty }),
+    pager(
+      `${plural(jobs.length, 'workflow')} in ${plural(scanned_jobs, 'job')} examined`,
+      next_page_token,
+      { label: jobs.length < PAGE_SIZE ? 'Search further' : undefined },
+    ),
+  ];
+}
+
+/** @param {Params} params */
+export function workflowsView(params) {
+  return [
+    scopedHeading('Workflows', params.queue),
+    h(
+      'nav',
+      { 'aria-label': 'States' },
+      [undefined, 'running', 'waiting', 'failed'].map((state) =>
+        tab(hrefWith({ state }), capitalize(state ?? 'all'), state === params.state),
+      ),
+    ),
+    live(() => drawWorkflows(params)),
+  ];
+}
