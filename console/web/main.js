@@ -71,7 +71,7 @@ const SECTIONS = VIEWS.filter(({ parent }) => !parent);
 const search = h('input', {
   type: 'search',
   'aria-label': 'Find',
-  placeholder: 'Job, queue or group  /',
+  placeholder: 'Job, queue, group  /',
 });
 let loginNeeded = false;
 let previousKey = '';
@@ -131,7 +131,8 @@ function onKey(event) {
     target instanceof Element &&
     target.closest('input:not([type=checkbox]), textarea, select, dialog');
   if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
-  const section = previousKey === 'g' && SECTIONS.find((each) => (each.key ?? each.name[0]) === key);
+  const section =
+    previousKey === 'g' && SECTIONS.find((each) => (each.key ?? each.name[0]) === key);
   previousKey = section ? '' : key;
   if (section) go(href(section.name));
   else if (key === '/') search.focus();

@@ -37,8 +37,9 @@ function fields(job) {
       h(
         'label',
         {},
+        h('p', {}, 'The copy goes behind the later jobs of its group.'),
         h('input', { type: 'checkbox', name: 'reorder' }),
-        ' Let it run after the later jobs of its group, even in an ordered queue',
+        ' Allow this even in an ordered queue',
       ),
   ];
 }

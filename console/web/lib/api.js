@@ -71,7 +71,7 @@ export async function send(path, request, signal) {
     answer?.details?.[0]?.reason,
   );
   if (answer && isTooOld(error))
-    error.message = `This needs a newer version of Holdfast on every node. ${error.message}`;
+    error.message = `A node is too old for this call (${path}). Upgrade all nodes, and try again.`;
   throw error;
 }
 

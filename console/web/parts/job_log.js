@@ -33,7 +33,11 @@ export function stackAndLog(record) {
 export function logCard({ state, attempts, log, failure_records }) {
   if (log) {
     const source = note(`Of running attempt ${attempts}, sent `, time(log.time));
-    return card(subheading('Log', source), logBlock({ log: log.text }), note('The last lines only.'));
+    return card(
+      subheading('Log', source),
+      logBlock({ log: log.text }),
+      note('The last lines only.'),
+    );
   }
   const newest = failure_records
     .map(({ attempt, stack }) => ({ attempt, ...splitStack(stack) }))
@@ -45,5 +49,7 @@ export function logCard({ state, attempts, log, failure_records }) {
       'The running attempt has no log here. Its handler has not called job.log, its worker or a node is older than 0.4.0, or the node that had the log is down or has restarted.',
     );
   const source = newest && note(`Of failed attempt ${newest.attempt}`);
-  return (newest || missing) && card(subheading('Log', source), newest && logBlock(newest), missing);
+  return (
+    (newest || missing) && card(subheading('Log', source), newest && logBlock(newest), missing)
+  );
 }

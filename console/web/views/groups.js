@@ -13,7 +13,17 @@ import { live } from '../lib/live.js';
 import { go, href, hrefWith, route } from '../lib/route.js';
 import { now, time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { badge, banner, groupLink, groupName, heading, jobLink, link, note, queueLink } from '../parts/elements.js';
+import {
+  badge,
+  banner,
+  groupLink,
+  groupName,
+  heading,
+  jobLink,
+  link,
+  note,
+  queueLink,
+} from '../parts/elements.js';
 import { orderBox, searchBox } from '../parts/forms.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
@@ -247,7 +257,9 @@ async function drawGroups(order) {
     only_overridden: Boolean(overridden),
     page_size: PAGE_SIZE,
     page_token: page,
-    order: isRanked ? /** @type {Api.GroupOrder} */ (`GROUP_ORDER_${order.toUpperCase()}`) : undefined,
+    order: isRanked
+      ? /** @type {Api.GroupOrder} */ (`GROUP_ORDER_${order.toUpperCase()}`)
+      : undefined,
     allow_partial: queue ? undefined : true,
   });
   const { groups, next_page_token, incomplete, missing_shards = [] } = response;
@@ -271,7 +283,9 @@ async function drawGroups(order) {
       { omit: queue && 'Queue', empty },
     ),
     pager(
-      isCut ? `Only the top ${PAGE_SIZE}. The order by name has all.` : plural(groups.length, 'group'),
+      isCut
+        ? `Only the top ${PAGE_SIZE}. The order by name has all.`
+        : plural(groups.length, 'group'),
       next_page_token,
       { label: groups.length < PAGE_SIZE ? 'Search further' : undefined },
     ),

@@ -9,7 +9,16 @@ import { href, hrefWith, route } from '../lib/route.js';
 import { RESULT_BYTES } from '../lib/steps.js';
 import { now } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { banner, groupName, heading, jobLink, link, note, queueLink, tab } from '../parts/elements.js';
+import {
+  banner,
+  groupName,
+  heading,
+  jobLink,
+  link,
+  note,
+  queueLink,
+  tab,
+} from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
 import { resultBlock, resultPreview } from '../parts/job_body.js';
 import { stackAndLog } from '../parts/job_log.js';

@@ -39,7 +39,11 @@ function details(job) {
   if (state === 'JOB_STATE_RESERVED') return job.progress?.text || 'A worker has it';
   if (job.set_aside) return 'Waits for a newer worker';
   if (!suspend_time)
-    return [job.failures ? 'Retries ' : 'Wakes ', time(job.ready_time), job.failures > 0 && note(error)];
+    return [
+      job.failures ? 'Retries ' : 'Wakes ',
+      time(job.ready_time),
+      job.failures > 0 && note(error),
+    ];
   // Only the steps say whether it waits for a message, and the list does not read them.
   const other = wake_after > 0 ? 'a message or a timer' : 'a timer';
   return [
