@@ -17,6 +17,9 @@ export class ApiError extends Error {
   }
 }
 
+/** A node lacks the call or one of its fields, as it may during an upgrade. */
+export class TooOldError extends ApiError {}
+
 /** @param {unknown} error */
 export function messageOf(error) {
   return error instanceof Error ? error.message : String(error);
@@ -31,16 +34,6 @@ export function ignoring(...statuses) {
   return (error) => {
     if (!(error instanceof ApiError && statuses.includes(error.status))) throw error;
   };
-}
-
-/**
- * Whether a node lacks the call or one of its fields, as it may during an upgrade.
- * @param {unknown} error
- */
-export function isTooOld(error) {
-  if (!(error instanceof ApiError)) return false;
-  if (error.status === 400) return / has no field /.test(error.message);
-  return (error.status === 404 || error.status === 501) && !error.reason;
 }
 
 /**
@@ -65,14 +58,16 @@ export async function send(path, request, signal) {
   if (response.ok && answer) return answer;
   if (response.status === 401 && path.startsWith('v1/'))
     dispatchEvent(new Event('unauthenticated'));
-  const error = new ApiError(
-    answer?.message ?? `The answer is not JSON (HTTP status ${response.status}).`,
-    response.status,
-    answer?.details?.[0]?.reason,
+  const { status } = response;
+  const reason = answer?.details?.[0]?.reason;
+  const lacksCall = answer && !reason && (status === 404 || status === 501);
+  if (lacksCall || (status === 400 && / has no field /.test(answer?.message)))
+    throw new TooOldError(`A node is too old for this (${path}). Upgrade all nodes.`, status);
+  throw new ApiError(
+    answer?.message ?? `The answer is not JSON (HTTP status ${status}).`,
+    status,
+    reason,
   );
-  if (answer && isTooOld(error))
-    error.message = `A node is too old for this call (${path}). Upgrade all nodes, and try again.`;
-  throw error;
 }
 
 /**
