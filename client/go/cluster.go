@@ -104,8 +104,9 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 		c.takeWarnings(ctx, call.response)
 		return nil
 	}
-	// An invalid request was invalid in every attempt.
-	refused := failure.Reason == "INVALID_FIELD" && failure.Field != "request_id"
+	// An invalid request was invalid in every attempt, but another node may take a larger body.
+	refused := failure.Reason == "INVALID_FIELD" && failure.Field != "request_id" &&
+		!failure.tooLarge()
 	failure.OutcomeUnknown = call.unsure && !refused
 	return failure
 }

@@ -149,6 +149,52 @@ func TestNodeThatNeverAnswersHoldsNothingUp(t *testing.T) {
 	equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), false)
 }
 
+// rejectingRetries loses the response to the first call, and rejects the others.
+type rejectingRetries struct {
+	pb.UnimplementedHoldfastServer
+	rejection error
+	calls     atomic.Int32
+}
+
+func (r *rejectingRetries) Enqueue(
+	context.Context, *pb.EnqueueRequest,
+) (*pb.EnqueueResponse, error) {
+	if r.calls.Add(1) == 1 {
+		return nil, status.Error(codes.Unavailable, "the connection broke")
+	}
+	return nil, r.rejection
+}
+
+// A node with a smaller limit for bodies once denied that another one may have added the job.
+func TestEarlyRejectionDoesNotDenyAnEarlierAttempt(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		code          codes.Code
+		reason, field string
+		unknown       bool
+	}{
+		{codes.Unauthenticated, "NOT_AUTHENTICATED", "", true},
+		{codes.InvalidArgument, "INVALID_FIELD", "jobs[0].body", true},
+		{codes.InvalidArgument, "INVALID_FIELD", "queue", false},
+	} {
+		info := &errdetails.ErrorInfo{
+			Domain: "holdfast", Reason: row.reason, Metadata: map[string]string{"field": row.field},
+		}
+		node := &rejectingRetries{rejection: must(status.New(row.code, "no").WithDetails(info)).Err()}
+		server, listener := grpc.NewServer(), must(net.Listen("tcp", "127.0.0.1:0"))
+		pb.RegisterHoldfastServer(server, node)
+		go server.Serve(listener)
+		defer server.Stop()
+		client := holdfast.MustConnect(listener.Addr().String(), quiet)
+		defer client.Close()
+		for _, unknown := range []bool{row.unknown, false} {
+			_, err := client.Enqueue(t.Context(), "q", 1)
+			equal(t, err.(*holdfast.Error).Reason, row.reason)
+			equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), unknown)
+		}
+	}
+}
+
 // leaderless responds like a node whose shard has stopped.
 type leaderless struct{ pb.UnimplementedHoldfastServer }
 

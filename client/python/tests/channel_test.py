@@ -125,10 +125,13 @@ def serve(test: unittest.TestCase, handler: Any, pair: Any = None, client_ca: An
     return f"127.0.0.1:{port}"
 
 
-def refuse(context: Any, code: grpc.StatusCode, reason: str, message: str = "") -> None:
+def refuse(
+    context: Any, code: grpc.StatusCode, reason: str, message: str = "", field: str = ""
+) -> None:
     """Ends a call as Holdfast does."""
     status = status_pb2.Status(code=code.value[0], message=message)
     status.details.add().Pack(error_details_pb2.ErrorInfo(reason=reason, domain="holdfast"))
+    status.details.add().Pack(error_details_pb2.BadRequest(field_violations=[{"field": field}]))
     context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
     context.abort(code, "")
 
@@ -200,17 +203,20 @@ class OutcomeTest(unittest.TestCase):
         self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", False))
         self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", True))
 
-    def test_a_refused_token_does_not_deny_an_earlier_attempt(self) -> None:
-        for code, reason, is_known in (
-            (grpc.StatusCode.UNAUTHENTICATED, "NOT_AUTHENTICATED", False),
-            (grpc.StatusCode.PERMISSION_DENIED, "NOT_PERMITTED", False),
-            (grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", True),
+    def test_an_early_rejection_does_not_deny_an_earlier_attempt(self) -> None:
+        for code, reason, field, is_known in (
+            (grpc.StatusCode.UNAUTHENTICATED, "NOT_AUTHENTICATED", "", False),
+            (grpc.StatusCode.PERMISSION_DENIED, "NOT_PERMITTED", "", False),
+            (grpc.StatusCode.FAILED_PRECONDITION, "WARNING_REJECTED", "", False),
+            (grpc.StatusCode.FAILED_PRECONDITION, "FEATURE_LEVEL_TOO_LOW", "", False),
+            (grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", "jobs[0].body", False),
+            (grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", "queue", True),
         ):
 
-            def on_call(context: Any, code: Any = code, reason: str = reason) -> None:
+            def on_call(context: Any, rejection: Any = (code, reason, "", field)) -> None:
                 if len(self.server.calls) == 1:
                     context.abort(grpc.StatusCode.UNAVAILABLE, "")
-                refuse(context, code, reason)
+                refuse(context, *rejection)
 
             with self.subTest(reason):
                 hf, self.server.calls, self.server.on_call = self.client(), [], on_call

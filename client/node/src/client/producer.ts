@@ -215,8 +215,8 @@ export class Producer {
     delay: Delay,
   ): Promise<void> {
     const calls = byCall(batch);
-    if (calls.length === 1) {
-      if (batch[0]?.bulk) batch[0].bulk.rejection = error;
+    if (calls.length === 1 || !error.outcomeKnown) {
+      if (calls.length === 1 && batch[0]?.bulk) batch[0].bulk.rejection = error;
       for (const job of batch) this.refuse(job, error);
       return;
     }
@@ -229,10 +229,10 @@ export class Producer {
 
   /**
    * A message is refused as a whole if one of its jobs is invalid. Rejects that one, or all if the
-   * error is another, and returns those that can be sent again.
+   * error is another or they may have been added. Returns those that can be sent again.
    */
   private withoutInvalid(batch: Pending[], error: unknown): Pending[] {
-    const field = error instanceof HoldfastError ? error.field : undefined;
+    const field = error instanceof HoldfastError && error.outcomeKnown ? error.field : undefined;
     const index = /^jobs\[(\d+)\]/.exec(field ?? '')?.[1];
     const invalid = index === undefined ? batch : batch.slice(Number(index), Number(index) + 1);
     for (const job of invalid) this.refuse(job, error as HoldfastError);

@@ -9,6 +9,7 @@ import {
   HoldfastError,
   MAY_BE_ADDED,
   REPEATED,
+  TooLarge,
   Unavailable,
   closedError,
   lacksRoom,
@@ -73,6 +74,13 @@ const PAUSE_MS_MAX = 1_000;
 const IN_SLOT = { requestIdInSlot: true };
 /** If a leader that a node has named gives one of these, the configured endpoints decide. */
 const DOUBTFUL_CODES = new Set(['UNAUTHENTICATED', 'UNIMPLEMENTED', 'INTERNAL']);
+const EARLY_REASONS = new Set([
+  'NOT_AUTHENTICATED',
+  'NOT_PERMITTED',
+  'WARNING_REJECTED',
+  'FEATURE_LEVEL_TOO_LOW',
+  'SERVER_TOO_OLD',
+]);
 
 function shuffled<T>(items: readonly T[]): T[] {
   const result = [...items];
@@ -96,11 +104,15 @@ function isFaultOfNode(error: HoldfastError): boolean {
   return passes || DOUBTFUL_CODES.has(error.code);
 }
 
-/** A node checks the token before the request id, so its refusal says nothing of earlier attempts. */
+/**
+ * Some errors come before any lookup of the request id, so they say nothing of earlier attempts. Of
+ * the rules for fields, only the size of a body differs between nodes.
+ */
 function afterLostAnswer(error: HoldfastError): HoldfastError {
-  const { message, reason, code, cause } = error;
-  if (reason !== 'NOT_AUTHENTICATED' && reason !== 'NOT_PERMITTED') return error;
-  return new HoldfastError(message, { reason, code, cause, outcomeKnown: false });
+  const { message, reason, code, field, cause } = error;
+  const Kind = error instanceof TooLarge ? TooLarge : HoldfastError;
+  if (Kind !== TooLarge && !EARLY_REASONS.has(reason)) return error;
+  return new Kind(message, { reason, code, field, cause, outcomeKnown: false });
 }
 
 /** How long a request id is remembered: longer than any attempt can still be under way. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Client, HoldfastError, Item } from '../../dist/modules/index.js';
+import { Client, HoldfastError, Item, TooLarge } from '../../dist/modules/index.js';
 import { all, startCluster, until } from '../support/cluster.mjs';
 import { startProgram } from '../support/program.mjs';
 
@@ -169,6 +169,30 @@ test('a closed client or a refused token does not deny an earlier attempt', LIMI
       const outcomeKnown = first === refused || reason === 'INVALID_FIELD';
       await assert.rejects(hf.updateQueue('q', { maxJobs: 1 }), { reason, outcomeKnown });
     }
+  }
+});
+
+// The jobs that shared the message were once sent again with a new request id.
+test('jobs are not sent again if a retry of their message is rejected', LIMIT, async (t) => {
+  const lost = { reason: 'OUTCOME_UNKNOWN', retryable: true, outcomeKnown: false };
+  for (const rejection of [
+    new HoldfastError('', { reason: 'WARNING_REJECTED' }),
+    new HoldfastError('', { reason: 'FEATURE_LEVEL_TOO_LOW' }),
+    new TooLarge('', { reason: 'INVALID_FIELD', field: 'jobs[0].body' }),
+  ]) {
+    const hf = connect(t);
+    const seen = new Set();
+    let [jobs, largest] = [0, 0];
+    t.mock.method(hf.service.current, 'call', async (method, request) => {
+      if (seen.has(request.requestId)) throw rejection;
+      seen.add(request.requestId);
+      jobs += request.jobs.length;
+      largest = Math.max(largest, request.jobs.length);
+      throw new HoldfastError('', lost);
+    });
+    const expected = { name: rejection.name, reason: rejection.reason, outcomeKnown: false };
+    await Promise.all([1, 2, 3].map((n) => assert.rejects(hf.enqueue('q', n), expected)));
+    assert.deepEqual([jobs, largest > 1], [3, true]);
   }
 });
 

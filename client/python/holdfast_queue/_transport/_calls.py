@@ -12,7 +12,7 @@ from typing import Any, Callable
 import grpc
 
 from .._model._durations import to_proto
-from .._model._errors import HoldfastError, QueueFull, Unavailable, closed, lacks_room
+from .._model._errors import HoldfastError, QueueFull, TooLarge, Unavailable, closed, lacks_room
 from .._model._forks import jitter
 from .._model._protocol import METHODS
 from .._model._warnings import Warnings
@@ -31,6 +31,10 @@ _PAUSE_MAX_S = 0.4
 _ATTEMPT_S = 5.0
 # If a leader that a node has named gives one of these, the configured endpoints decide.
 _DOUBTFUL_CODES = ("UNAUTHENTICATED", "UNIMPLEMENTED", "INTERNAL", "CANCELLED")
+_EARLY_REASONS = {
+    *("CALL_CANCELLED", "NOT_AUTHENTICATED", "NOT_PERMITTED"),
+    *("WARNING_REJECTED", "FEATURE_LEVEL_TOO_LOW", "SERVER_TOO_OLD"),
+}
 
 
 def request_id_lifetime(timeout: float) -> float:
@@ -77,8 +81,9 @@ def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
     """Returns the error of the last attempt as that of the whole call.
 
     Some errors come before any lookup of the request id, so they say nothing of earlier attempts.
+    Of the rules for fields, only the size of a body differs between nodes.
     """
-    if maybe_done and error.reason in ("CALL_CANCELLED", "NOT_AUTHENTICATED", "NOT_PERMITTED"):
+    if maybe_done and (error.reason in _EARLY_REASONS or isinstance(error, TooLarge)):
         error.outcome_known = False
     return error
 

@@ -277,6 +277,9 @@ final class Calls {
           || error.code() == Status.Code.UNIMPLEMENTED
           || error.is(ErrorReason.CALL_CANCELLED)
           || error.is(ErrorReason.WARNING_REJECTED)
+          || error.is(ErrorReason.FEATURE_LEVEL_TOO_LOW)
+          || error.field().endsWith("body") // Another node may take a larger one.
+          || error.isAboutMessageSize()
           || error.is(ErrorReason.NOT_AUTHENTICATED)
           || error.is(ErrorReason.NOT_PERMITTED);
       result.completeExceptionally(maybeDone && early ? error.withOutcomeKnown(false) : error);

@@ -91,6 +91,14 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
   }
 
   @Test
+  void earlyRejectionDoesNotDenyAnEarlierAttempt() {
+    assertFalse(isKnownAfterRetry(Status.Code.PERMISSION_DENIED, "NOT_PERMITTED", ""));
+    assertFalse(isKnownAfterRetry(Status.Code.FAILED_PRECONDITION, "FEATURE_LEVEL_TOO_LOW", ""));
+    assertFalse(isKnownAfterRetry(Status.Code.INVALID_ARGUMENT, "INVALID_FIELD", "jobs[0].body"));
+    assertTrue(isKnownAfterRetry(Status.Code.INVALID_ARGUMENT, "INVALID_FIELD", "queue"));
+  }
+
+  @Test
   void reserveStartsOverIfItsLostJobsAreGone() {
     script.add(error(Status.Code.UNKNOWN, "OUTCOME_UNKNOWN", ""));
     script.add(ReserveResponse.newBuilder().setReplayed(true).build());
@@ -147,6 +155,12 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
       response.onNext(type.cast(next));
       response.onCompleted();
     }
+  }
+
+  private boolean isKnownAfterRetry(Status.Code code, String reason, String field) {
+    script.add(error(Status.Code.UNKNOWN, "OUTCOME_UNKNOWN", ""));
+    script.add(error(code, reason, field));
+    return expectReason(reason, () -> hf.cancelJobByKey("q", "k")).outcomeKnown();
   }
 
   private void await() {
