@@ -27,7 +27,6 @@ from ._threads import Threads
 _SENDERS_MAX = 16
 PAUSE_MIN_S = 0.1
 PAUSE_MAX_S = 2.0
-_LAG_S = 60.0  # at least, as in an outage
 LEASE_ENDED = ("JOB_NOT_FOUND", "LEASE_INVALID")
 BURIED_BY_SERVER = ("TOO_MANY_STEPS", "CHILD_WOULD_DEADLOCK")
 DONE = Verdict("done")
@@ -48,15 +47,10 @@ def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
     return request
 
 
-def leader_lags(job: Job, error: HoldfastError | None) -> bool:
-    """Whether a leader has yet to learn the feature level that the job shows the cluster to have.
-
-    Such an error is marked as retryable.
-    """
-    if error is None or error.reason != "FEATURE_LEVEL_TOO_LOW" or not job._allows_waits:
-        return False
-    error.retryable = True
-    return True
+def may_pass(job: Job, error: HoldfastError) -> bool:
+    """Whether a retry for this job may succeed."""
+    # A job that allows waits shows that the cluster has the level, so its leader will learn it.
+    return error.retryable or (error.reason == "FEATURE_LEVEL_TOO_LOW" and job._allows_waits)
 
 
 def _load_of(job: Job, verdict: Verdict) -> str:
@@ -131,11 +125,7 @@ class Completer:
         if job._cancel_requested:  # It adds no follow-ups, so it need not wait for room.
             self._end(job, Verdict("returned", 0.0), unsent=True)
             return
-        lag_end = time.monotonic() + max(_LAG_S, job._lease)
         error = job._buried_by or self._send(job, verdict)
-        while leader_lags(job, error) and time.monotonic() < lag_end:
-            time.sleep(PAUSE_MIN_S)
-            error = self._send(job, verdict)
         left = self.give_up_at - time.monotonic()
         if error is not None and lacks_room(error) and left > 0:
             longer = min(2 * pause, PAUSE_MAX_S)
@@ -147,7 +137,7 @@ class Completer:
                 self._on_wait()
         elif error is not None and lacks_room(error):
             self._end(job, Verdict("returned", 0.0), unsent=True)
-        elif error is None or error.retryable or error.reason in LEASE_ENDED:
+        elif error is None or may_pass(job, error) or error.reason in LEASE_ENDED:
             self._end(job, verdict, error)
         elif error.reason in BURIED_BY_SERVER:
             self._end(job, Verdict("buried", None, error))

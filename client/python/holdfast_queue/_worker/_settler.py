@@ -27,7 +27,7 @@ from .._transport._calls import Calls, identify
 from .._transport._link_calls import LinkCalls, is_final, may_be_done
 from .._transport._request_slots import RequestSlot
 from ._blocked import Blocked
-from ._completer import Completer, complete_request
+from ._completer import Completer, complete_request, may_pass
 from ._leases import Leases
 from ._options import Options
 from ._policies import Policies
@@ -328,7 +328,7 @@ class Settler:
                 errors = [error] * len(jobs)
             unsure = unsure or any(error and not error.outcome_known for error in errors)
             # Jobs of several shards: those that are done answer as before.
-            passing = any(error is not None and error.retryable for error in errors)
+            passing = any(error and may_pass(job, error) for job, error in zip(jobs, errors))
             if not passing or self._calls.closed or time.monotonic() > give_up:
                 return errors, unsure
             self._calls.pause(_PAUSE_S)

@@ -14,7 +14,7 @@ from .._model._forks import jitter
 from .._model._protocol import messages
 from .._transport._calls import Calls
 from ._blocked import Blocked
-from ._completer import BURIED_BY_SERVER, LEASE_ENDED, PAUSE_MAX_S, PAUSE_MIN_S, leader_lags
+from ._completer import BURIED_BY_SERVER, LEASE_ENDED, PAUSE_MAX_S, PAUSE_MIN_S, may_pass
 from ._history_cache import HistoryCache
 from ._leases import Leases
 from ._settler import Settler
@@ -122,7 +122,7 @@ class StepStore:
             request = messages.AddStepsRequest(lease=lease)
             request.MergeFrom(parts)
             (error,), unsure = self._settler.call("AddSteps", request, [job], responses.append)
-            if error is None or not (leader_lags(job, error) or error.retryable):
+            if error is None or not may_pass(job, error):
                 break
             # Readers ignore a second copy of a row, but a child could run twice.
             if job._ended or (unsure and parts.children):
