@@ -25,9 +25,7 @@ class _ReadingBack:
 
     def encode(self, value: Any, /) -> bytes:
         body = self._codec.encode(value)
-        read = self.decode(body)
-        _check_fields(value, read, "data")
-        _check_values(value, read, "data")
+        _check_fields(value, self.decode(body), "data", compares=True)
         return body
 
     def decode(self, body: bytes, /) -> Any:
@@ -47,40 +45,36 @@ def _fields(record: Any) -> dict[str, Any]:
     return {one.name: getattr(record, one.name, None) for one in dataclasses.fields(record)}
 
 
-def _check_fields(sent: Any, read: Any, path: str) -> None:
+def _check_fields(sent: Any, read: Any, path: str, *, compares: bool = False) -> None:
+    """compares: also checks the values in records, which a validator may convert or hash twice."""
     # A dict for a model is left to the model, which may read any key through an alias.
     is_dict = isinstance(sent, dict)
     if dataclasses.is_dataclass(read) if is_dict else is_record(sent) and is_record(read):
-        kept = _fields(read)
+        kept, declared = _fields(read), getattr(type(sent), "model_fields", {})
         for name, part in (sent if is_dict else _fields(sent)).items():
             if name not in kept:
                 raise DataMismatch(
                     f"{path}.{name} would be lost, because the worker reads this "
                     f"{type(sent).__name__} as {type(read).__name__}; declare a type that has it"
                 )
-            _check_fields(part, kept[name], f"{path}.{name}")
+            is_sent_as_is = not (is_dict or getattr(declared.get(name), "exclude", False))
+            _check_fields(part, kept[name], f"{path}.{name}", compares=compares and is_sent_as_is)
     elif is_dict and isinstance(read, dict) and len(sent) == len(read):
         for (key, part), got in zip(sent.items(), read.values()):
             _check_fields(part, got, f"{path}[{key!r:.80}]")
     elif isinstance(sent, (list, tuple, set, frozenset)):
         _check_items(sent, read, path)
-
-
-def _check_values(sent: Any, read: Any, path: str) -> None:
-    """The worker runs constructors and validators again, which may convert or hash twice."""
-    if is_record(sent) and is_record(read):
-        kept, declared = _fields(read), getattr(type(sent), "model_fields", {})
-        for name, part in _fields(sent).items():
-            if not getattr(declared.get(name), "exclude", False):
-                _check_values(part, kept[name], f"{path}.{name}")
-        return
-    is_scalar = type(sent) is type(read) and isinstance(sent, (int, float, Decimal, str, bytes))
-    # Two NaNs differ, but their texts are equal.
-    if is_scalar and repr(sent) != repr(read) and sent != read:
+    elif compares and _differ(sent, read):
         raise DataMismatch(
             f"{path} would arrive with another value, because the worker validates it again; "
             "convert it before you create the object"
         )
+
+
+def _differ(sent: Any, read: Any) -> bool:
+    is_scalar = type(sent) is type(read) and isinstance(sent, (int, float, Decimal, str, bytes))
+    # Two NaNs differ, but their texts are equal.
+    return is_scalar and repr(sent) != repr(read) and sent != read
 
 
 def _check_items(sent: Any, read: Any, path: str) -> None:
