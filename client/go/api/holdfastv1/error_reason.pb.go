@@ -70,7 +70,8 @@ const (
 	ErrorReason_JOB_NOT_KICKABLE ErrorReason = 6
 	// RESOURCE_EXHAUSTED. The queue holds its Queue.max_jobs jobs. The job was not enqueued.
 	// Once workers have made room, after the delay in google.rpc.RetryInfo or later, enqueue it again
-	// with a new request_id.
+	// with a new request_id. If the metadata has "group", only that group is full
+	// (Queue.group_max_jobs), and the queue may accept the jobs of others.
 	ErrorReason_QUEUE_FULL_JOBS ErrorReason = 7
 	// RESOURCE_EXHAUSTED. The job would exceed the queue's Queue.max_bytes. The job was not enqueued.
 	// Once workers have made room, after the delay in google.rpc.RetryInfo or later, enqueue it again

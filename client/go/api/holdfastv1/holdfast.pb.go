@@ -829,7 +829,9 @@ type PeekRequest struct {
 	// Returns at most this many bytes of a body, and of a result. Default and 0: all of them.
 	BodyBytesMax uint32 `protobuf:"varint,6,opt,name=body_bytes_max,json=bodyBytesMax,proto3" json:"body_bytes_max,omitempty"`
 	// With job_id or key. True: finds the record of a finished job, too. Default: false.
-	WithFinished  bool `protobuf:"varint,7,opt,name=with_finished,json=withFinished,proto3" json:"with_finished,omitempty"`
+	WithFinished bool `protobuf:"varint,7,opt,name=with_finished,json=withFinished,proto3" json:"with_finished,omitempty"`
+	// True: asks the nodes for Job.log, which takes up to a second if one is down. Default: false.
+	WithLog       bool `protobuf:"varint,9,opt,name=with_log,json=withLog,proto3" json:"with_log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +931,13 @@ func (x *PeekRequest) GetBodyBytesMax() uint32 {
 func (x *PeekRequest) GetWithFinished() bool {
 	if x != nil {
 		return x.WithFinished
+	}
+	return false
+}
+
+func (x *PeekRequest) GetWithLog() bool {
+	if x != nil {
+		return x.WithLog
 	}
 	return false
 }
@@ -2659,7 +2668,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\tJobResult\x12(\n" +
 	"\x05error\x18\x01 \x01(\v2\x12.google.rpc.StatusR\x05error\x12'\n" +
 	"\x0flease_continues\x18\x02 \x01(\bR\x0eleaseContinues\x12\x15\n" +
-	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\"\xb1\x02\n" +
+	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\"\xcc\x02\n" +
 	"\vPeekRequest\x12\x17\n" +
 	"\x06job_id\x18\x01 \x01(\x04H\x00R\x05jobId\x12*\n" +
 	"\x04next\x18\x02 \x01(\v2\x14.holdfast.v1.NextJobH\x00R\x04next\x12'\n" +
@@ -2669,7 +2678,8 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\vwith_worker\x18\x05 \x01(\bR\n" +
 	"withWorker\x12$\n" +
 	"\x0ebody_bytes_max\x18\x06 \x01(\rR\fbodyBytesMax\x12#\n" +
-	"\rwith_finished\x18\a \x01(\bR\fwithFinishedB\b\n" +
+	"\rwith_finished\x18\a \x01(\bR\fwithFinished\x12\x19\n" +
+	"\bwith_log\x18\t \x01(\bR\awithLogB\b\n" +
 	"\x06target\"L\n" +
 	"\aNextJob\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
@@ -2800,7 +2810,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\x8a\x15\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xd0\x15\n" +
 	"\bHoldfast\x12D\n" +
 	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12Y\n" +
 	"\x0eEnqueuePending\x12\".holdfast.v1.EnqueuePendingRequest\x1a#.holdfast.v1.EnqueuePendingResponse\x12V\n" +
@@ -2821,7 +2831,8 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\bListJobs\x12\x1c.holdfast.v1.ListJobsRequest\x1a\x1d.holdfast.v1.ListJobsResponse\x12M\n" +
 	"\n" +
 	"WaitForJob\x12\x1e.holdfast.v1.WaitForJobRequest\x1a\x1f.holdfast.v1.WaitForJobResponse\x12G\n" +
-	"\bRerunJob\x12\x1c.holdfast.v1.RerunJobRequest\x1a\x1d.holdfast.v1.RerunJobResponse\x12M\n" +
+	"\bRerunJob\x12\x1c.holdfast.v1.RerunJobRequest\x1a\x1d.holdfast.v1.RerunJobResponse\x12D\n" +
+	"\aEditJob\x12\x1b.holdfast.v1.EditJobRequest\x1a\x1c.holdfast.v1.EditJobResponse\x12M\n" +
 	"\n" +
 	"DeleteJobs\x12\x1e.holdfast.v1.DeleteJobsRequest\x1a\x1f.holdfast.v1.DeleteJobsResponse\x12M\n" +
 	"\n" +
@@ -2922,29 +2933,31 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*SendMessageRequest)(nil),         // 58: holdfast.v1.SendMessageRequest
 	(*WaitForJobRequest)(nil),          // 59: holdfast.v1.WaitForJobRequest
 	(*RerunJobRequest)(nil),            // 60: holdfast.v1.RerunJobRequest
-	(*ListGroupsRequest)(nil),          // 61: holdfast.v1.ListGroupsRequest
-	(*UpdateGroupRequest)(nil),         // 62: holdfast.v1.UpdateGroupRequest
-	(*EnqueueStreamRequest)(nil),       // 63: holdfast.v1.EnqueueStreamRequest
-	(*WorkRequest)(nil),                // 64: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 65: holdfast.v1.EnqueueResponse
-	(*EnqueuePendingResponse)(nil),     // 66: holdfast.v1.EnqueuePendingResponse
-	(*SettlePendingResponse)(nil),      // 67: holdfast.v1.SettlePendingResponse
-	(*DeleteResponse)(nil),             // 68: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 69: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 70: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 71: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 72: holdfast.v1.CompleteResponse
-	(*AddStepsResponse)(nil),           // 73: holdfast.v1.AddStepsResponse
-	(*ListStepsResponse)(nil),          // 74: holdfast.v1.ListStepsResponse
-	(*FinishJobResponse)(nil),          // 75: holdfast.v1.FinishJobResponse
-	(*SendMessageResponse)(nil),        // 76: holdfast.v1.SendMessageResponse
-	(*WaitForJobResponse)(nil),         // 77: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 78: holdfast.v1.RerunJobResponse
-	(*ListGroupsResponse)(nil),         // 79: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 80: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 81: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 82: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 83: holdfast.v1.WorkResponse
+	(*EditJobRequest)(nil),             // 61: holdfast.v1.EditJobRequest
+	(*ListGroupsRequest)(nil),          // 62: holdfast.v1.ListGroupsRequest
+	(*UpdateGroupRequest)(nil),         // 63: holdfast.v1.UpdateGroupRequest
+	(*EnqueueStreamRequest)(nil),       // 64: holdfast.v1.EnqueueStreamRequest
+	(*WorkRequest)(nil),                // 65: holdfast.v1.WorkRequest
+	(*EnqueueResponse)(nil),            // 66: holdfast.v1.EnqueueResponse
+	(*EnqueuePendingResponse)(nil),     // 67: holdfast.v1.EnqueuePendingResponse
+	(*SettlePendingResponse)(nil),      // 68: holdfast.v1.SettlePendingResponse
+	(*DeleteResponse)(nil),             // 69: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 70: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 71: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 72: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 73: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 74: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 75: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 76: holdfast.v1.FinishJobResponse
+	(*SendMessageResponse)(nil),        // 77: holdfast.v1.SendMessageResponse
+	(*WaitForJobResponse)(nil),         // 78: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 79: holdfast.v1.RerunJobResponse
+	(*EditJobResponse)(nil),            // 80: holdfast.v1.EditJobResponse
+	(*ListGroupsResponse)(nil),         // 81: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 82: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 83: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 84: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 85: holdfast.v1.WorkResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -3004,61 +3017,63 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	12, // 54: holdfast.v1.Holdfast.ListJobs:input_type -> holdfast.v1.ListJobsRequest
 	59, // 55: holdfast.v1.Holdfast.WaitForJob:input_type -> holdfast.v1.WaitForJobRequest
 	60, // 56: holdfast.v1.Holdfast.RerunJob:input_type -> holdfast.v1.RerunJobRequest
-	14, // 57: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
-	16, // 58: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
-	18, // 59: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
-	20, // 60: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
-	22, // 61: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
-	23, // 62: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
-	26, // 63: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
-	61, // 64: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
-	62, // 65: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
-	30, // 66: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
-	31, // 67: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
-	33, // 68: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
-	28, // 69: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
-	24, // 70: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
-	25, // 71: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
-	63, // 72: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
-	64, // 73: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	65, // 74: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	66, // 75: holdfast.v1.Holdfast.EnqueuePending:output_type -> holdfast.v1.EnqueuePendingResponse
-	67, // 76: holdfast.v1.Holdfast.SettlePending:output_type -> holdfast.v1.SettlePendingResponse
-	3,  // 77: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	68, // 78: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	69, // 79: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	70, // 80: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	71, // 81: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	72, // 82: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	73, // 83: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
-	74, // 84: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
-	75, // 85: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
-	76, // 86: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
-	5,  // 87: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 88: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 89: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 90: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	77, // 91: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	78, // 92: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	15, // 93: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 94: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 95: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 96: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	43, // 97: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	43, // 98: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 99: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	79, // 100: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	80, // 101: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	46, // 102: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 103: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	46, // 104: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 105: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	81, // 106: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	81, // 107: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	82, // 108: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	83, // 109: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	74, // [74:110] is the sub-list for method output_type
-	38, // [38:74] is the sub-list for method input_type
+	61, // 57: holdfast.v1.Holdfast.EditJob:input_type -> holdfast.v1.EditJobRequest
+	14, // 58: holdfast.v1.Holdfast.DeleteJobs:input_type -> holdfast.v1.DeleteJobsRequest
+	16, // 59: holdfast.v1.Holdfast.PurgeQueue:input_type -> holdfast.v1.PurgeQueueRequest
+	18, // 60: holdfast.v1.Holdfast.PauseQueue:input_type -> holdfast.v1.PauseQueueRequest
+	20, // 61: holdfast.v1.Holdfast.ResumeQueue:input_type -> holdfast.v1.ResumeQueueRequest
+	22, // 62: holdfast.v1.Holdfast.GetQueue:input_type -> holdfast.v1.GetQueueRequest
+	23, // 63: holdfast.v1.Holdfast.UpdateQueue:input_type -> holdfast.v1.UpdateQueueRequest
+	26, // 64: holdfast.v1.Holdfast.ListQueues:input_type -> holdfast.v1.ListQueuesRequest
+	62, // 65: holdfast.v1.Holdfast.ListGroups:input_type -> holdfast.v1.ListGroupsRequest
+	63, // 66: holdfast.v1.Holdfast.UpdateGroup:input_type -> holdfast.v1.UpdateGroupRequest
+	30, // 67: holdfast.v1.Holdfast.GetBatch:input_type -> holdfast.v1.GetBatchRequest
+	31, // 68: holdfast.v1.Holdfast.ListBatches:input_type -> holdfast.v1.ListBatchesRequest
+	33, // 69: holdfast.v1.Holdfast.CancelBatch:input_type -> holdfast.v1.CancelBatchRequest
+	28, // 70: holdfast.v1.Holdfast.DeleteQueue:input_type -> holdfast.v1.DeleteQueueRequest
+	24, // 71: holdfast.v1.Holdfast.GetQueueDefaults:input_type -> holdfast.v1.GetQueueDefaultsRequest
+	25, // 72: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
+	64, // 73: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
+	65, // 74: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
+	66, // 75: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	67, // 76: holdfast.v1.Holdfast.EnqueuePending:output_type -> holdfast.v1.EnqueuePendingResponse
+	68, // 77: holdfast.v1.Holdfast.SettlePending:output_type -> holdfast.v1.SettlePendingResponse
+	3,  // 78: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	69, // 79: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	70, // 80: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	71, // 81: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	72, // 82: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	73, // 83: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	74, // 84: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	75, // 85: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	76, // 86: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	77, // 87: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
+	5,  // 88: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 89: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 90: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 91: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	78, // 92: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	79, // 93: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	80, // 94: holdfast.v1.Holdfast.EditJob:output_type -> holdfast.v1.EditJobResponse
+	15, // 95: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 96: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 97: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 98: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	43, // 99: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	43, // 100: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 101: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	81, // 102: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	82, // 103: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	46, // 104: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 105: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	46, // 106: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 107: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	83, // 108: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	83, // 109: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	84, // 110: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	85, // 111: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	75, // [75:112] is the sub-list for method output_type
+	38, // [38:75] is the sub-list for method input_type
 	38, // [38:38] is the sub-list for extension type_name
 	38, // [38:38] is the sub-list for extension extendee
 	0,  // [0:38] is the sub-list for field type_name

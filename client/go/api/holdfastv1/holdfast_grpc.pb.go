@@ -105,6 +105,7 @@ const (
 	Holdfast_ListJobs_FullMethodName            = "/holdfast.v1.Holdfast/ListJobs"
 	Holdfast_WaitForJob_FullMethodName          = "/holdfast.v1.Holdfast/WaitForJob"
 	Holdfast_RerunJob_FullMethodName            = "/holdfast.v1.Holdfast/RerunJob"
+	Holdfast_EditJob_FullMethodName             = "/holdfast.v1.Holdfast/EditJob"
 	Holdfast_DeleteJobs_FullMethodName          = "/holdfast.v1.Holdfast/DeleteJobs"
 	Holdfast_PurgeQueue_FullMethodName          = "/holdfast.v1.Holdfast/PurgeQueue"
 	Holdfast_PauseQueue_FullMethodName          = "/holdfast.v1.Holdfast/PauseQueue"
@@ -252,6 +253,14 @@ type HoldfastClient interface {
 	// JOB_NOT_FINISHED, and those of a job in Enqueue. Idempotency: with a request_id.
 	// Options: permission=manage
 	RerunJob(ctx context.Context, in *RerunJobRequest, opts ...grpc.CallOption) (*RerunJobResponse, error)
+	// Replaces a failed job by a changed copy that is ready, in one step: there are never two jobs or
+	// none. The job must be buried, be a dead letter, or wait for a retry, and be no part of a
+	// workflow. Also needs the permission to enqueue there. Requires feature level 8. Further codes:
+	// NOT_FOUND with JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED
+	// with QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns
+	// JOB_NOT_FOUND.
+	// Options: permission=manage queue_field=queue
+	EditJob(ctx context.Context, in *EditJobRequest, opts ...grpc.CallOption) (*EditJobResponse, error)
 	// Deletes 1..1000 jobs by id, in any queue, without a lease. Item errors: JOB_NOT_FOUND,
 	// JOB_RESERVED (a worker has it, and cancel_reserved is not set). Idempotency: with a request_id.
 	// Without one, a repeat returns JOB_NOT_FOUND for jobs that were deleted.
@@ -294,6 +303,9 @@ type HoldfastClient interface {
 	// Lists a queue's groups by name, in byte order, with their counts and why they wait. A group
 	// that exists throughout is listed exactly once. Jobs without a group are not listed. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
+	//
+	// Without a queue, it lists the groups of all queues that the caller may inspect. With an order,
+	// it returns those with the largest or the oldest backlog.
 	// Options: permission=inspect queue_field=queue read_only
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
@@ -326,8 +338,8 @@ type HoldfastClient interface {
 	GetQueueDefaults(ctx context.Context, in *GetQueueDefaultsRequest, opts ...grpc.CallOption) (*QueueDefaults, error)
 	// Changes what applies to queues that do not say otherwise, in the whole cluster and from now on.
 	// Answers the defaults as they are then. If it fails, some queues may follow the new ones: repeat
-	// it. Further codes: UNIMPLEMENTED with FEATURE_LEVEL_TOO_LOW while the cluster's feature level
-	// is below 3. Idempotency: repeating is harmless.
+	// it. Further codes: FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW while the cluster's feature
+	// level is below 3. Idempotency: repeating is harmless.
 	// Options: permission=admin
 	UpdateQueueDefaults(ctx context.Context, in *UpdateQueueDefaultsRequest, opts ...grpc.CallOption) (*QueueDefaults, error)
 	// Enqueues many jobs without waiting for each answer: the client sends messages of 1..1000 jobs,
@@ -541,6 +553,16 @@ func (c *holdfastClient) RerunJob(ctx context.Context, in *RerunJobRequest, opts
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RerunJobResponse)
 	err := c.cc.Invoke(ctx, Holdfast_RerunJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *holdfastClient) EditJob(ctx context.Context, in *EditJobRequest, opts ...grpc.CallOption) (*EditJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EditJobResponse)
+	err := c.cc.Invoke(ctx, Holdfast_EditJob_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -851,6 +873,14 @@ type HoldfastServer interface {
 	// JOB_NOT_FINISHED, and those of a job in Enqueue. Idempotency: with a request_id.
 	// Options: permission=manage
 	RerunJob(context.Context, *RerunJobRequest) (*RerunJobResponse, error)
+	// Replaces a failed job by a changed copy that is ready, in one step: there are never two jobs or
+	// none. The job must be buried, be a dead letter, or wait for a retry, and be no part of a
+	// workflow. Also needs the permission to enqueue there. Requires feature level 8. Further codes:
+	// NOT_FOUND with JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED
+	// with QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns
+	// JOB_NOT_FOUND.
+	// Options: permission=manage queue_field=queue
+	EditJob(context.Context, *EditJobRequest) (*EditJobResponse, error)
 	// Deletes 1..1000 jobs by id, in any queue, without a lease. Item errors: JOB_NOT_FOUND,
 	// JOB_RESERVED (a worker has it, and cancel_reserved is not set). Idempotency: with a request_id.
 	// Without one, a repeat returns JOB_NOT_FOUND for jobs that were deleted.
@@ -893,6 +923,9 @@ type HoldfastServer interface {
 	// Lists a queue's groups by name, in byte order, with their counts and why they wait. A group
 	// that exists throughout is listed exactly once. Jobs without a group are not listed. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
+	//
+	// Without a queue, it lists the groups of all queues that the caller may inspect. With an order,
+	// it returns those with the largest or the oldest backlog.
 	// Options: permission=inspect queue_field=queue read_only
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
@@ -925,8 +958,8 @@ type HoldfastServer interface {
 	GetQueueDefaults(context.Context, *GetQueueDefaultsRequest) (*QueueDefaults, error)
 	// Changes what applies to queues that do not say otherwise, in the whole cluster and from now on.
 	// Answers the defaults as they are then. If it fails, some queues may follow the new ones: repeat
-	// it. Further codes: UNIMPLEMENTED with FEATURE_LEVEL_TOO_LOW while the cluster's feature level
-	// is below 3. Idempotency: repeating is harmless.
+	// it. Further codes: FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW while the cluster's feature
+	// level is below 3. Idempotency: repeating is harmless.
 	// Options: permission=admin
 	UpdateQueueDefaults(context.Context, *UpdateQueueDefaultsRequest) (*QueueDefaults, error)
 	// Enqueues many jobs without waiting for each answer: the client sends messages of 1..1000 jobs,
@@ -1012,6 +1045,9 @@ func (UnimplementedHoldfastServer) WaitForJob(context.Context, *WaitForJobReques
 }
 func (UnimplementedHoldfastServer) RerunJob(context.Context, *RerunJobRequest) (*RerunJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RerunJob not implemented")
+}
+func (UnimplementedHoldfastServer) EditJob(context.Context, *EditJobRequest) (*EditJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EditJob not implemented")
 }
 func (UnimplementedHoldfastServer) DeleteJobs(context.Context, *DeleteJobsRequest) (*DeleteJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteJobs not implemented")
@@ -1427,6 +1463,24 @@ func _Holdfast_RerunJob_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Holdfast_EditJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EditJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).EditJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_EditJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).EditJob(ctx, req.(*EditJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Holdfast_DeleteJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteJobsRequest)
 	if err := dec(in); err != nil {
@@ -1793,6 +1847,10 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RerunJob",
 			Handler:    _Holdfast_RerunJob_Handler,
+		},
+		{
+			MethodName: "EditJob",
+			Handler:    _Holdfast_EditJob_Handler,
 		},
 		{
 			MethodName: "DeleteJobs",

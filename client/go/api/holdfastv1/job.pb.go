@@ -1110,7 +1110,10 @@ type Job struct {
 	// The messages that its handler has not received, as far as a worker has reported that. 0..1000.
 	UnreadMessages uint32 `protobuf:"varint,51,opt,name=unread_messages,json=unreadMessages,proto3" json:"unread_messages,omitempty"`
 	// When the server releases it unless it is renewed; see EnqueuePending. Unset: it is not pending.
-	PendingUntil  *timestamppb.Timestamp `protobuf:"bytes,52,opt,name=pending_until,json=pendingUntil,proto3" json:"pending_until,omitempty"`
+	PendingUntil *timestamppb.Timestamp `protobuf:"bytes,52,opt,name=pending_until,json=pendingUntil,proto3" json:"pending_until,omitempty"`
+	// The log of the current attempt. Set only by Peek with `with_log` while the job is RESERVED, if
+	// its worker has sent one and the node that got it responds and remembers it.
+	Log           *JobLog `protobuf:"bytes,53,opt,name=log,proto3" json:"log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1509,6 +1512,68 @@ func (x *Job) GetPendingUntil() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Job) GetLog() *JobLog {
+	if x != nil {
+		return x.Log
+	}
+	return nil
+}
+
+// The end of a running job's log; see TouchRequest.log. Set by the server.
+type JobLog struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its last lines. At most 8192 bytes.
+	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// When the server got them.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobLog) Reset() {
+	*x = JobLog{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobLog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobLog) ProtoMessage() {}
+
+func (x *JobLog) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobLog.ProtoReflect.Descriptor instead.
+func (*JobLog) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *JobLog) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *JobLog) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
 // One row of a job's steps. The first VALUE, END or SLEEP of a name decides the step, until a
 // RESET. The server does not interpret the rows.
 type Step struct {
@@ -1560,7 +1625,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1572,7 +1637,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1585,7 +1650,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Step) GetKind() StepKind {
@@ -1731,7 +1796,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1743,7 +1808,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1756,7 +1821,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobProgress) GetFraction() float64 {
@@ -1803,7 +1868,7 @@ type WorkResult struct {
 
 func (x *WorkResult) Reset() {
 	*x = WorkResult{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +1880,7 @@ func (x *WorkResult) String() string {
 func (*WorkResult) ProtoMessage() {}
 
 func (x *WorkResult) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +1893,7 @@ func (x *WorkResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkResult.ProtoReflect.Descriptor instead.
 func (*WorkResult) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WorkResult) GetValue() []byte {
@@ -1880,7 +1945,7 @@ type JobEnd struct {
 
 func (x *JobEnd) Reset() {
 	*x = JobEnd{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +1957,7 @@ func (x *JobEnd) String() string {
 func (*JobEnd) ProtoMessage() {}
 
 func (x *JobEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +1970,7 @@ func (x *JobEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnd.ProtoReflect.Descriptor instead.
 func (*JobEnd) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobEnd) GetOutcome() JobOutcome {
@@ -1981,7 +2046,7 @@ type FollowUpsInQueue struct {
 
 func (x *FollowUpsInQueue) Reset() {
 	*x = FollowUpsInQueue{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2058,7 @@ func (x *FollowUpsInQueue) String() string {
 func (*FollowUpsInQueue) ProtoMessage() {}
 
 func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2071,7 @@ func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUpsInQueue.ProtoReflect.Descriptor instead.
 func (*FollowUpsInQueue) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *FollowUpsInQueue) GetQueue() string {
@@ -2057,7 +2122,7 @@ type FailureReport struct {
 
 func (x *FailureReport) Reset() {
 	*x = FailureReport{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2134,7 @@ func (x *FailureReport) String() string {
 func (*FailureReport) ProtoMessage() {}
 
 func (x *FailureReport) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2147,7 @@ func (x *FailureReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureReport.ProtoReflect.Descriptor instead.
 func (*FailureReport) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FailureReport) GetType() string {
@@ -2138,7 +2203,7 @@ type FailureRecord struct {
 
 func (x *FailureRecord) Reset() {
 	*x = FailureRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2215,7 @@ func (x *FailureRecord) String() string {
 func (*FailureRecord) ProtoMessage() {}
 
 func (x *FailureRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2228,7 @@ func (x *FailureRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRecord.ProtoReflect.Descriptor instead.
 func (*FailureRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FailureRecord) GetNumber() uint32 {
@@ -2241,7 +2306,7 @@ type JobCounters struct {
 
 func (x *JobCounters) Reset() {
 	*x = JobCounters{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2253,7 +2318,7 @@ func (x *JobCounters) String() string {
 func (*JobCounters) ProtoMessage() {}
 
 func (x *JobCounters) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2331,7 @@ func (x *JobCounters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounters.ProtoReflect.Descriptor instead.
 func (*JobCounters) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JobCounters) GetReserves() uint32 {
@@ -2324,7 +2389,7 @@ type JobKey struct {
 
 func (x *JobKey) Reset() {
 	*x = JobKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2336,7 +2401,7 @@ func (x *JobKey) String() string {
 func (*JobKey) ProtoMessage() {}
 
 func (x *JobKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2414,7 @@ func (x *JobKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobKey.ProtoReflect.Descriptor instead.
 func (*JobKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JobKey) GetQueue() string {
@@ -2396,7 +2461,7 @@ type WorkerIdentity struct {
 
 func (x *WorkerIdentity) Reset() {
 	*x = WorkerIdentity{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2408,7 +2473,7 @@ func (x *WorkerIdentity) String() string {
 func (*WorkerIdentity) ProtoMessage() {}
 
 func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2486,7 @@ func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerIdentity.ProtoReflect.Descriptor instead.
 func (*WorkerIdentity) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WorkerIdentity) GetName() string {
@@ -2460,7 +2525,7 @@ type JobHolder struct {
 
 func (x *JobHolder) Reset() {
 	*x = JobHolder{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2537,7 @@ func (x *JobHolder) String() string {
 func (*JobHolder) ProtoMessage() {}
 
 func (x *JobHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2550,7 @@ func (x *JobHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobHolder.ProtoReflect.Descriptor instead.
 func (*JobHolder) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobHolder) GetNodeId() uint64 {
@@ -2543,7 +2608,7 @@ type JobFilter struct {
 
 func (x *JobFilter) Reset() {
 	*x = JobFilter{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2620,7 @@ func (x *JobFilter) String() string {
 func (*JobFilter) ProtoMessage() {}
 
 func (x *JobFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2633,7 @@ func (x *JobFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
 func (*JobFilter) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobFilter) GetAttributes() map[string]string {
@@ -2684,7 +2749,7 @@ type JobOrigin struct {
 
 func (x *JobOrigin) Reset() {
 	*x = JobOrigin{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2761,7 @@ func (x *JobOrigin) String() string {
 func (*JobOrigin) ProtoMessage() {}
 
 func (x *JobOrigin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2774,7 @@ func (x *JobOrigin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOrigin.ProtoReflect.Descriptor instead.
 func (*JobOrigin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobOrigin) GetQueue() string {
@@ -2800,7 +2865,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2877,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2890,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FollowUp) GetQueue() string {
@@ -2878,7 +2943,7 @@ type BatchSpec struct {
 
 func (x *BatchSpec) Reset() {
 	*x = BatchSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2890,7 +2955,7 @@ func (x *BatchSpec) String() string {
 func (*BatchSpec) ProtoMessage() {}
 
 func (x *BatchSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2903,7 +2968,7 @@ func (x *BatchSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSpec.ProtoReflect.Descriptor instead.
 func (*BatchSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BatchSpec) GetName() string {
@@ -2983,7 +3048,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2995,7 +3060,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3008,7 +3073,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Batch) GetQueue() string {
@@ -3111,7 +3176,7 @@ type TypedAttribute struct {
 
 func (x *TypedAttribute) Reset() {
 	*x = TypedAttribute{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3123,7 +3188,7 @@ func (x *TypedAttribute) String() string {
 func (*TypedAttribute) ProtoMessage() {}
 
 func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3136,7 +3201,7 @@ func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypedAttribute.ProtoReflect.Descriptor instead.
 func (*TypedAttribute) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TypedAttribute) GetName() string {
@@ -3177,7 +3242,7 @@ type JobEnvelope struct {
 
 func (x *JobEnvelope) Reset() {
 	*x = JobEnvelope{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3254,7 @@ func (x *JobEnvelope) String() string {
 func (*JobEnvelope) ProtoMessage() {}
 
 func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3267,7 @@ func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnvelope.ProtoReflect.Descriptor instead.
 func (*JobEnvelope) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobEnvelope) GetSender() string {
@@ -3242,7 +3307,7 @@ type CallWarning struct {
 
 func (x *CallWarning) Reset() {
 	*x = CallWarning{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3319,7 @@ func (x *CallWarning) String() string {
 func (*CallWarning) ProtoMessage() {}
 
 func (x *CallWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3332,7 @@ func (x *CallWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallWarning.ProtoReflect.Descriptor instead.
 func (*CallWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CallWarning) GetCode() string {
@@ -3324,7 +3389,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xc0\x12\n" +
+	"\t_priority\"\xe7\x12\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -3389,10 +3454,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"wake_after\x182 \x01(\rR\twakeAfter\x12'\n" +
 	"\x0funread_messages\x183 \x01(\rR\x0eunreadMessages\x12?\n" +
-	"\rpending_until\x184 \x01(\v2\x1a.google.protobuf.TimestampR\fpendingUntil\x1a=\n" +
+	"\rpending_until\x184 \x01(\v2\x1a.google.protobuf.TimestampR\fpendingUntil\x12%\n" +
+	"\x03log\x185 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb3\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"L\n" +
+	"\x06JobLog\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12.\n" +
+	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\xb3\x05\n" +
 	"\x04Step\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.holdfast.v1.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12/\n" +
@@ -3644,7 +3713,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
@@ -3659,107 +3728,110 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*Lease)(nil),                 // 10: holdfast.v1.Lease
 	(*JobSpec)(nil),               // 11: holdfast.v1.JobSpec
 	(*Job)(nil),                   // 12: holdfast.v1.Job
-	(*Step)(nil),                  // 13: holdfast.v1.Step
-	(*JobProgress)(nil),           // 14: holdfast.v1.JobProgress
-	(*WorkResult)(nil),            // 15: holdfast.v1.WorkResult
-	(*JobEnd)(nil),                // 16: holdfast.v1.JobEnd
-	(*FollowUpsInQueue)(nil),      // 17: holdfast.v1.FollowUpsInQueue
-	(*FailureReport)(nil),         // 18: holdfast.v1.FailureReport
-	(*FailureRecord)(nil),         // 19: holdfast.v1.FailureRecord
-	(*JobCounters)(nil),           // 20: holdfast.v1.JobCounters
-	(*JobKey)(nil),                // 21: holdfast.v1.JobKey
-	(*WorkerIdentity)(nil),        // 22: holdfast.v1.WorkerIdentity
-	(*JobHolder)(nil),             // 23: holdfast.v1.JobHolder
-	(*JobFilter)(nil),             // 24: holdfast.v1.JobFilter
-	(*JobOrigin)(nil),             // 25: holdfast.v1.JobOrigin
-	(*FollowUp)(nil),              // 26: holdfast.v1.FollowUp
-	(*BatchSpec)(nil),             // 27: holdfast.v1.BatchSpec
-	(*Batch)(nil),                 // 28: holdfast.v1.Batch
-	(*TypedAttribute)(nil),        // 29: holdfast.v1.TypedAttribute
-	(*JobEnvelope)(nil),           // 30: holdfast.v1.JobEnvelope
-	(*CallWarning)(nil),           // 31: holdfast.v1.CallWarning
-	nil,                           // 32: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 33: holdfast.v1.Job.AttributesEntry
-	nil,                           // 34: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
+	(*JobLog)(nil),                // 13: holdfast.v1.JobLog
+	(*Step)(nil),                  // 14: holdfast.v1.Step
+	(*JobProgress)(nil),           // 15: holdfast.v1.JobProgress
+	(*WorkResult)(nil),            // 16: holdfast.v1.WorkResult
+	(*JobEnd)(nil),                // 17: holdfast.v1.JobEnd
+	(*FollowUpsInQueue)(nil),      // 18: holdfast.v1.FollowUpsInQueue
+	(*FailureReport)(nil),         // 19: holdfast.v1.FailureReport
+	(*FailureRecord)(nil),         // 20: holdfast.v1.FailureRecord
+	(*JobCounters)(nil),           // 21: holdfast.v1.JobCounters
+	(*JobKey)(nil),                // 22: holdfast.v1.JobKey
+	(*WorkerIdentity)(nil),        // 23: holdfast.v1.WorkerIdentity
+	(*JobHolder)(nil),             // 24: holdfast.v1.JobHolder
+	(*JobFilter)(nil),             // 25: holdfast.v1.JobFilter
+	(*JobOrigin)(nil),             // 26: holdfast.v1.JobOrigin
+	(*FollowUp)(nil),              // 27: holdfast.v1.FollowUp
+	(*BatchSpec)(nil),             // 28: holdfast.v1.BatchSpec
+	(*Batch)(nil),                 // 29: holdfast.v1.Batch
+	(*TypedAttribute)(nil),        // 30: holdfast.v1.TypedAttribute
+	(*JobEnvelope)(nil),           // 31: holdfast.v1.JobEnvelope
+	(*CallWarning)(nil),           // 32: holdfast.v1.CallWarning
+	nil,                           // 33: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 34: holdfast.v1.Job.AttributesEntry
+	nil,                           // 35: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 37: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	35, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	35, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	35, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	32, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	35, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	36, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	36, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	36, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	33, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	36, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
 	7,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
 	8,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	35, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	36, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	35, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
-	29, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	30, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
+	36, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	37, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	36, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	30, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	31, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
 	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	33, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	34, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
 	10, // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	36, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	35, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	36, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	36, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	36, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	36, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	37, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	36, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	37, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	37, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	37, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	37, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
 	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
-	20, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	35, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
-	19, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
-	23, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
-	25, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
-	28, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	36, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	36, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	14, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
-	16, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
-	29, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	30, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	36, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
-	13, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
-	36, // 36: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
-	36, // 37: holdfast.v1.Job.pending_until:type_name -> google.protobuf.Timestamp
-	3,  // 38: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
-	15, // 39: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	35, // 40: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	36, // 41: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
-	5,  // 42: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
-	18, // 43: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	36, // 44: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
-	26, // 45: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
-	36, // 46: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	4,  // 47: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	5,  // 48: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 49: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	15, // 50: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	36, // 51: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	17, // 52: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	6,  // 53: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	36, // 54: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	36, // 55: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	22, // 56: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	34, // 57: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	5,  // 58: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	36, // 59: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	36, // 60: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 61: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	36, // 62: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	11, // 63: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	26, // 64: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	26, // 65: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	35, // 66: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	9,  // 67: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	36, // 68: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	36, // 69: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	21, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
+	36, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	20, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
+	24, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
+	26, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
+	29, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
+	37, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	37, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	15, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
+	17, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
+	30, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	31, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
+	37, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
+	14, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
+	37, // 36: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
+	37, // 37: holdfast.v1.Job.pending_until:type_name -> google.protobuf.Timestamp
+	13, // 38: holdfast.v1.Job.log:type_name -> holdfast.v1.JobLog
+	37, // 39: holdfast.v1.JobLog.time:type_name -> google.protobuf.Timestamp
+	3,  // 40: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
+	16, // 41: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
+	36, // 42: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	37, // 43: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	5,  // 44: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
+	19, // 45: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
+	37, // 46: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
+	27, // 47: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
+	37, // 48: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	4,  // 49: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	5,  // 50: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	37, // 51: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	16, // 52: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	37, // 53: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	18, // 54: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	6,  // 55: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	37, // 56: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	37, // 57: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	23, // 58: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	35, // 59: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	5,  // 60: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	37, // 61: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	37, // 62: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 63: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	37, // 64: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	11, // 65: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	27, // 66: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	27, // 67: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	36, // 68: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	9,  // 69: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	37, // 70: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	37, // 71: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -3768,14 +3840,14 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[4].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

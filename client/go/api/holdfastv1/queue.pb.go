@@ -263,6 +263,63 @@ func (GroupWait) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{3}
 }
 
+// The order of ListGroups. Ties are ordered by queue, and then by name.
+type GroupOrder int32
+
+const (
+	// The default: NAME.
+	GroupOrder_GROUP_ORDER_UNSPECIFIED GroupOrder = 0
+	// By queue and then by name, in byte order.
+	GroupOrder_GROUP_ORDER_NAME GroupOrder = 1
+	// The most jobs first, in all states together.
+	GroupOrder_GROUP_ORDER_BACKLOG GroupOrder = 2
+	// The earliest JobGroup.oldest_job_create_time first. Groups without a ready job come last.
+	GroupOrder_GROUP_ORDER_AGE GroupOrder = 3
+)
+
+// Enum value maps for GroupOrder.
+var (
+	GroupOrder_name = map[int32]string{
+		0: "GROUP_ORDER_UNSPECIFIED",
+		1: "GROUP_ORDER_NAME",
+		2: "GROUP_ORDER_BACKLOG",
+		3: "GROUP_ORDER_AGE",
+	}
+	GroupOrder_value = map[string]int32{
+		"GROUP_ORDER_UNSPECIFIED": 0,
+		"GROUP_ORDER_NAME":        1,
+		"GROUP_ORDER_BACKLOG":     2,
+		"GROUP_ORDER_AGE":         3,
+	}
+)
+
+func (x GroupOrder) Enum() *GroupOrder {
+	p := new(GroupOrder)
+	*p = x
+	return p
+}
+
+func (x GroupOrder) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GroupOrder) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_v1_queue_proto_enumTypes[4].Descriptor()
+}
+
+func (GroupOrder) Type() protoreflect.EnumType {
+	return &file_holdfast_v1_queue_proto_enumTypes[4]
+}
+
+func (x GroupOrder) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GroupOrder.Descriptor instead.
+func (GroupOrder) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{4}
+}
+
 // What happens when a job fails: a Release with RELEASE_MODE_FAIL, or an expired lease.
 //
 // After its n-th failure a job waits min(backoff_max, backoff_min * multiplier^(n-1)) and is then
@@ -479,7 +536,13 @@ type Queue struct {
 	// Option; mask path "group_balance".
 	GroupBalance uint64 `protobuf:"varint,38,opt,name=group_balance,json=groupBalance,proto3" json:"group_balance,omitempty"`
 	// Warnings about the change. Set by the server, only in the response of UpdateQueue.
-	Warnings      []*CallWarning `protobuf:"bytes,39,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []*CallWarning `protobuf:"bytes,39,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The maximum number of jobs of one group, in all states together. A producer's further jobs for
+	// that group are refused with QUEUE_FULL_JOBS, and the ErrorInfo's metadata has "group". Jobs
+	// that come from other jobs count, but pass this limit, so that they never hold up other groups:
+	// follow-ups, children, moved jobs, dead letters and a topic's copies. 0..2^63-1. Default 0: no
+	// limit. Requires feature level 8. Option; mask path "group_max_jobs".
+	GroupMaxJobs  uint64 `protobuf:"varint,40,opt,name=group_max_jobs,json=groupMaxJobs,proto3" json:"group_max_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -785,6 +848,13 @@ func (x *Queue) GetWarnings() []*CallWarning {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *Queue) GetGroupMaxJobs() uint64 {
+	if x != nil {
+		return x.GroupMaxJobs
+	}
+	return 0
 }
 
 // What applies to queues that do not say otherwise, in the whole cluster.
@@ -1294,7 +1364,10 @@ type GroupOverrides struct {
 	MaxRate *RateLimit `protobuf:"bytes,2,opt,name=max_rate,json=maxRate,proto3" json:"max_rate,omitempty"`
 	// True: the group hands out no jobs. Producers can still enqueue, and ttls still end. Default:
 	// false.
-	Paused        bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
+	Paused bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
+	// Replaces Queue.group_max_jobs. 0..2^63-1. 0: no limit. Unset: the queue's option applies.
+	// Requires feature level 8.
+	MaxJobs       *uint64 `protobuf:"varint,4,opt,name=max_jobs,json=maxJobs,proto3,oneof" json:"max_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,6 +1423,13 @@ func (x *GroupOverrides) GetPaused() bool {
 	return false
 }
 
+func (x *GroupOverrides) GetMaxJobs() uint64 {
+	if x != nil && x.MaxJobs != nil {
+		return *x.MaxJobs
+	}
+	return 0
+}
+
 // The jobs of one queue that have the same JobSpec.group. Every field is set by the server.
 type JobGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1380,7 +1460,9 @@ type JobGroup struct {
 	// When it was paused. Unset: it is not paused.
 	PauseTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=pause_time,json=pauseTime,proto3" json:"pause_time,omitempty"`
 	// Warnings about the change. Set by the server, only in the response of UpdateGroup.
-	Warnings      []*CallWarning `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []*CallWarning `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The name of its queue. Empty: the server is too old.
+	Queue         string `protobuf:"bytes,14,opt,name=queue,proto3" json:"queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1506,6 +1588,13 @@ func (x *JobGroup) GetWarnings() []*CallWarning {
 	return nil
 }
 
+func (x *JobGroup) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 // For UpdateGroup.
 type UpdateGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1515,8 +1604,9 @@ type UpdateGroupRequest struct {
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	// The new values of the fields that update_mask names.
 	Overrides *GroupOverrides `protobuf:"bytes,3,opt,name=overrides,proto3" json:"overrides,omitempty"`
-	// The overrides to change: "max_reserved", "max_rate" or "paused". One that is named but unset in
-	// `overrides` is removed. Unset or empty: those that are set in `overrides`. "*": all three.
+	// The overrides to change: "max_reserved", "max_rate", "max_jobs" or "paused". One that is named
+	// but unset in `overrides` is removed. Unset or empty: those that are set in `overrides`. "*":
+	// all of them.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1583,7 +1673,8 @@ func (x *UpdateGroupRequest) GetUpdateMask() *fieldmaskpb.FieldMask {
 // For ListGroups.
 type ListGroupsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The queue's name. Required.
+	// The queue's name. Empty: all queues that the caller may inspect. A page may then be empty and
+	// still have a next_page_token.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Returns only the group with this name, if it exists. 0..128 bytes. Empty: any.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -1603,8 +1694,14 @@ type ListGroupsRequest struct {
 	// True: returns only groups that have overrides. A page may be empty, as with only_waiting.
 	// Default: false.
 	OnlyOverridden bool `protobuf:"varint,8,opt,name=only_overridden,json=onlyOverridden,proto3" json:"only_overridden,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// With BACKLOG or AGE, the response has the top page_size groups, and there are no further pages.
+	// Default: NAME.
+	Order GroupOrder `protobuf:"varint,9,opt,name=order,proto3,enum=holdfast.v1.GroupOrder" json:"order,omitempty"`
+	// True: without `queue`, leaves out the groups of unavailable shards. Default: false, and the
+	// call then fails.
+	AllowPartial  bool `protobuf:"varint,10,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListGroupsRequest) Reset() {
@@ -1693,13 +1790,32 @@ func (x *ListGroupsRequest) GetOnlyOverridden() bool {
 	return false
 }
 
+func (x *ListGroupsRequest) GetOrder() GroupOrder {
+	if x != nil {
+		return x.Order
+	}
+	return GroupOrder_GROUP_ORDER_UNSPECIFIED
+}
+
+func (x *ListGroupsRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // From ListGroups.
 type ListGroupsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The groups, in byte order of their names.
+	// The groups, in the requested order.
 	Groups []*JobGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	// For the next page. Empty: there is none. Opaque.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// With the order BACKLOG or AGE. True: the call has reached a limit before it had compared all
+	// groups, so some that belong in the list may be missing. A queue or a prefix narrows the search.
+	Incomplete bool `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	// With allow_partial: the shards whose groups are missing here, ascending.
+	MissingShards []uint32 `protobuf:"varint,4,rep,packed,name=missing_shards,json=missingShards,proto3" json:"missing_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1748,6 +1864,20 @@ func (x *ListGroupsResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *ListGroupsResponse) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *ListGroupsResponse) GetMissingShards() []uint32 {
+	if x != nil {
+		return x.MissingShards
+	}
+	return nil
+}
+
 var File_holdfast_v1_queue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_queue_proto_rawDesc = "" +
@@ -1759,7 +1889,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"backoffMin\x12:\n" +
 	"\vbackoff_max\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"backoffMax\x12-\n" +
-	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\xac\x0f\n" +
+	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\xd2\x0f\n" +
 	"\x05Queue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12>\n" +
 	"\rdefault_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fdefaultLease\x12;\n" +
@@ -1806,7 +1936,8 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x05shard\x18$ \x01(\rH\x00R\x05shard\x88\x01\x01\x12.\n" +
 	"\x13back_after_attempts\x18% \x01(\x04R\x11backAfterAttempts\x12#\n" +
 	"\rgroup_balance\x18& \x01(\x04R\fgroupBalance\x124\n" +
-	"\bwarnings\x18' \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x1a9\n" +
+	"\bwarnings\x18' \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12$\n" +
+	"\x0egroup_max_jobs\x18( \x01(\x04R\fgroupMaxJobs\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\b\n" +
@@ -1852,12 +1983,14 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x11failed_per_minute\x18\x03 \x01(\x01R\x0ffailedPerMinute\x12#\n" +
 	"\rready_history\x18\x04 \x03(\x04R\freadyHistory\x12\x1a\n" +
 	"\bproblems\x18\x05 \x03(\tR\bproblems\x12&\n" +
-	"\x0fdone_per_minute\x18\x06 \x01(\x01R\rdonePerMinute\"\x94\x01\n" +
+	"\x0fdone_per_minute\x18\x06 \x01(\x01R\rdonePerMinute\"\xc1\x01\n" +
 	"\x0eGroupOverrides\x12&\n" +
 	"\fmax_reserved\x18\x01 \x01(\x04H\x00R\vmaxReserved\x88\x01\x01\x121\n" +
 	"\bmax_rate\x18\x02 \x01(\v2\x16.holdfast.v1.RateLimitR\amaxRate\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06pausedB\x0f\n" +
-	"\r_max_reserved\"\xb5\x04\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\x12\x1e\n" +
+	"\bmax_jobs\x18\x04 \x01(\x04H\x01R\amaxJobs\x88\x01\x01B\x0f\n" +
+	"\r_max_reservedB\v\n" +
+	"\t_max_jobs\"\xcb\x04\n" +
 	"\bJobGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
@@ -1873,13 +2006,14 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\toverrides\x18\v \x01(\v2\x1b.holdfast.v1.GroupOverridesR\toverrides\x129\n" +
 	"\n" +
 	"pause_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tpauseTime\x124\n" +
-	"\bwarnings\x18\r \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb8\x01\n" +
+	"\bwarnings\x18\r \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12\x14\n" +
+	"\x05queue\x18\x0e \x01(\tR\x05queue\"\xb8\x01\n" +
 	"\x12UpdateGroupRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x129\n" +
 	"\toverrides\x18\x03 \x01(\v2\x1b.holdfast.v1.GroupOverridesR\toverrides\x12;\n" +
 	"\vupdate_mask\x18\x04 \x01(\v2\x1a.google.protobuf.FieldMaskR\n" +
-	"updateMask\"\xf3\x01\n" +
+	"updateMask\"\xc7\x02\n" +
 	"\x11ListGroupsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -1889,10 +2023,17 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"page_token\x18\x06 \x01(\tR\tpageToken\x12\x14\n" +
 	"\x05stale\x18\a \x01(\bR\x05stale\x12'\n" +
-	"\x0fonly_overridden\x18\b \x01(\bR\x0eonlyOverridden\"k\n" +
+	"\x0fonly_overridden\x18\b \x01(\bR\x0eonlyOverridden\x12-\n" +
+	"\x05order\x18\t \x01(\x0e2\x17.holdfast.v1.GroupOrderR\x05order\x12#\n" +
+	"\rallow_partial\x18\n" +
+	" \x01(\bR\fallowPartial\"\xb2\x01\n" +
 	"\x12ListGroupsResponse\x12-\n" +
 	"\x06groups\x18\x01 \x03(\v2\x15.holdfast.v1.JobGroupR\x06groups\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*_\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\x12%\n" +
+	"\x0emissing_shards\x18\x04 \x03(\rR\rmissingShards*_\n" +
 	"\fExpiryAction\x12\x1d\n" +
 	"\x19EXPIRY_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EXPIRY_ACTION_BURY\x10\x01\x12\x18\n" +
@@ -1915,7 +2056,13 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\x10GROUP_WAIT_LIMIT\x10\x04\x12\x12\n" +
 	"\x0eGROUP_WAIT_RUN\x10\x05\x12\x13\n" +
 	"\x0fGROUP_WAIT_RATE\x10\x06\x12\x15\n" +
-	"\x11GROUP_WAIT_PAUSED\x10\aBJ\n" +
+	"\x11GROUP_WAIT_PAUSED\x10\a*m\n" +
+	"\n" +
+	"GroupOrder\x12\x1b\n" +
+	"\x17GROUP_ORDER_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10GROUP_ORDER_NAME\x10\x01\x12\x17\n" +
+	"\x13GROUP_ORDER_BACKLOG\x10\x02\x12\x13\n" +
+	"\x0fGROUP_ORDER_AGE\x10\x03BJ\n" +
 	"\x0eio.holdfast.v1B\n" +
 	"QueueProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
@@ -1931,72 +2078,74 @@ func file_holdfast_v1_queue_proto_rawDescGZIP() []byte {
 	return file_holdfast_v1_queue_proto_rawDescData
 }
 
-var file_holdfast_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_holdfast_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
 var file_holdfast_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_holdfast_v1_queue_proto_goTypes = []any{
 	(ExpiryAction)(0),             // 0: holdfast.v1.ExpiryAction
 	(CancelMode)(0),               // 1: holdfast.v1.CancelMode
 	(GroupFailure)(0),             // 2: holdfast.v1.GroupFailure
 	(GroupWait)(0),                // 3: holdfast.v1.GroupWait
-	(*RetryPolicy)(nil),           // 4: holdfast.v1.RetryPolicy
-	(*Queue)(nil),                 // 5: holdfast.v1.Queue
-	(*QueueDefaults)(nil),         // 6: holdfast.v1.QueueDefaults
-	(*QueueCounts)(nil),           // 7: holdfast.v1.QueueCounts
-	(*RateLimit)(nil),             // 8: holdfast.v1.RateLimit
-	(*QueueActivity)(nil),         // 9: holdfast.v1.QueueActivity
-	(*GroupOverrides)(nil),        // 10: holdfast.v1.GroupOverrides
-	(*JobGroup)(nil),              // 11: holdfast.v1.JobGroup
-	(*UpdateGroupRequest)(nil),    // 12: holdfast.v1.UpdateGroupRequest
-	(*ListGroupsRequest)(nil),     // 13: holdfast.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),    // 14: holdfast.v1.ListGroupsResponse
-	nil,                           // 15: holdfast.v1.Queue.LabelsEntry
-	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
-	(*CallWarning)(nil),           // 18: holdfast.v1.CallWarning
-	(*fieldmaskpb.FieldMask)(nil), // 19: google.protobuf.FieldMask
+	(GroupOrder)(0),               // 4: holdfast.v1.GroupOrder
+	(*RetryPolicy)(nil),           // 5: holdfast.v1.RetryPolicy
+	(*Queue)(nil),                 // 6: holdfast.v1.Queue
+	(*QueueDefaults)(nil),         // 7: holdfast.v1.QueueDefaults
+	(*QueueCounts)(nil),           // 8: holdfast.v1.QueueCounts
+	(*RateLimit)(nil),             // 9: holdfast.v1.RateLimit
+	(*QueueActivity)(nil),         // 10: holdfast.v1.QueueActivity
+	(*GroupOverrides)(nil),        // 11: holdfast.v1.GroupOverrides
+	(*JobGroup)(nil),              // 12: holdfast.v1.JobGroup
+	(*UpdateGroupRequest)(nil),    // 13: holdfast.v1.UpdateGroupRequest
+	(*ListGroupsRequest)(nil),     // 14: holdfast.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),    // 15: holdfast.v1.ListGroupsResponse
+	nil,                           // 16: holdfast.v1.Queue.LabelsEntry
+	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*CallWarning)(nil),           // 19: holdfast.v1.CallWarning
+	(*fieldmaskpb.FieldMask)(nil), // 20: google.protobuf.FieldMask
 }
 var file_holdfast_v1_queue_proto_depIdxs = []int32{
-	16, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
-	16, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
-	16, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
-	4,  // 3: holdfast.v1.Queue.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	16, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
+	17, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
+	17, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
+	17, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
+	5,  // 3: holdfast.v1.Queue.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	17, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
 	0,  // 5: holdfast.v1.Queue.expiry_action:type_name -> holdfast.v1.ExpiryAction
-	16, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
-	17, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
-	17, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
-	7,  // 9: holdfast.v1.Queue.counts:type_name -> holdfast.v1.QueueCounts
-	8,  // 10: holdfast.v1.Queue.max_rate:type_name -> holdfast.v1.RateLimit
-	16, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
-	17, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
-	17, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
-	9,  // 14: holdfast.v1.Queue.activity:type_name -> holdfast.v1.QueueActivity
+	17, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
+	18, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
+	18, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
+	8,  // 9: holdfast.v1.Queue.counts:type_name -> holdfast.v1.QueueCounts
+	9,  // 10: holdfast.v1.Queue.max_rate:type_name -> holdfast.v1.RateLimit
+	17, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
+	18, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
+	18, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
+	10, // 14: holdfast.v1.Queue.activity:type_name -> holdfast.v1.QueueActivity
 	2,  // 15: holdfast.v1.Queue.group_failure:type_name -> holdfast.v1.GroupFailure
-	8,  // 16: holdfast.v1.Queue.group_max_rate:type_name -> holdfast.v1.RateLimit
-	16, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
-	15, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
-	17, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
+	9,  // 16: holdfast.v1.Queue.group_max_rate:type_name -> holdfast.v1.RateLimit
+	17, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
+	16, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
+	18, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
 	1,  // 20: holdfast.v1.Queue.cancel_mode:type_name -> holdfast.v1.CancelMode
-	18, // 21: holdfast.v1.Queue.warnings:type_name -> holdfast.v1.CallWarning
-	4,  // 22: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	18, // 23: holdfast.v1.QueueDefaults.warnings:type_name -> holdfast.v1.CallWarning
-	16, // 24: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
-	16, // 25: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
-	8,  // 26: holdfast.v1.GroupOverrides.max_rate:type_name -> holdfast.v1.RateLimit
-	17, // 27: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
+	19, // 21: holdfast.v1.Queue.warnings:type_name -> holdfast.v1.CallWarning
+	5,  // 22: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	19, // 23: holdfast.v1.QueueDefaults.warnings:type_name -> holdfast.v1.CallWarning
+	17, // 24: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
+	17, // 25: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
+	9,  // 26: holdfast.v1.GroupOverrides.max_rate:type_name -> holdfast.v1.RateLimit
+	18, // 27: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
 	3,  // 28: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
-	17, // 29: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
-	10, // 30: holdfast.v1.JobGroup.overrides:type_name -> holdfast.v1.GroupOverrides
-	17, // 31: holdfast.v1.JobGroup.pause_time:type_name -> google.protobuf.Timestamp
-	18, // 32: holdfast.v1.JobGroup.warnings:type_name -> holdfast.v1.CallWarning
-	10, // 33: holdfast.v1.UpdateGroupRequest.overrides:type_name -> holdfast.v1.GroupOverrides
-	19, // 34: holdfast.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
-	11, // 35: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	18, // 29: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
+	11, // 30: holdfast.v1.JobGroup.overrides:type_name -> holdfast.v1.GroupOverrides
+	18, // 31: holdfast.v1.JobGroup.pause_time:type_name -> google.protobuf.Timestamp
+	19, // 32: holdfast.v1.JobGroup.warnings:type_name -> holdfast.v1.CallWarning
+	11, // 33: holdfast.v1.UpdateGroupRequest.overrides:type_name -> holdfast.v1.GroupOverrides
+	20, // 34: holdfast.v1.UpdateGroupRequest.update_mask:type_name -> google.protobuf.FieldMask
+	4,  // 35: holdfast.v1.ListGroupsRequest.order:type_name -> holdfast.v1.GroupOrder
+	12, // 36: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_queue_proto_init() }
@@ -2012,7 +2161,7 @@ func file_holdfast_v1_queue_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_queue_proto_rawDesc), len(file_holdfast_v1_queue_proto_rawDesc)),
-			NumEnums:      4,
+			NumEnums:      5,
 			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -515,7 +515,11 @@ type TouchRequest struct {
 	// As in DeleteRequest. A late touch leases the job again, with the same token and no new attempt.
 	// It fails with RESERVED_LIMIT at max_reserved or group_max_reserved, and with LEASE_INVALID for
 	// a group with runs. Default: false.
-	AllowLate     bool `protobuf:"varint,4,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
+	AllowLate bool `protobuf:"varint,4,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
+	// Only with one lease: the last lines of the job's log, for Peek. They replace those of earlier
+	// touches. The last 8192 bytes are kept, in the memory of this node only, among 16 MiB of the
+	// latest logs. Servers before 0.4.0 ignore it. Empty: unchanged.
+	Log           string `protobuf:"bytes,5,opt,name=log,proto3" json:"log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -576,6 +580,13 @@ func (x *TouchRequest) GetAllowLate() bool {
 		return x.AllowLate
 	}
 	return false
+}
+
+func (x *TouchRequest) GetLog() string {
+	if x != nil {
+		return x.Log
+	}
+	return ""
 }
 
 // From Touch.
@@ -2000,13 +2011,14 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\t_priority\"a\n" +
 	"\x0fReleaseResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xc0\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd2\x01\n" +
 	"\fTouchRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12/\n" +
 	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x124\n" +
 	"\bprogress\x18\x03 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12\x1d\n" +
 	"\n" +
-	"allow_late\x18\x04 \x01(\bR\tallowLate\"C\n" +
+	"allow_late\x18\x04 \x01(\bR\tallowLate\x12\x10\n" +
+	"\x03log\x18\x05 \x01(\tR\x03log\"C\n" +
 	"\rTouchResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\"\xb4\x02\n" +
 	"\vBuryRequest\x12*\n" +

@@ -139,6 +139,63 @@ func (WorkerState) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{1}
 }
 
+// What a workflow is doing.
+type WorkflowState int32
+
+const (
+	// In requests: any of the others.
+	WorkflowState_WORKFLOW_STATE_UNSPECIFIED WorkflowState = 0
+	// It is reserved, or ready for its next worker.
+	WorkflowState_WORKFLOW_STATE_RUNNING WorkflowState = 1
+	// It is delayed: it waits for children, a timer, a message or a retry.
+	WorkflowState_WORKFLOW_STATE_WAITING WorkflowState = 2
+	// It is buried, or has a record with JOB_OUTCOME_FAILED.
+	WorkflowState_WORKFLOW_STATE_FAILED WorkflowState = 3
+)
+
+// Enum value maps for WorkflowState.
+var (
+	WorkflowState_name = map[int32]string{
+		0: "WORKFLOW_STATE_UNSPECIFIED",
+		1: "WORKFLOW_STATE_RUNNING",
+		2: "WORKFLOW_STATE_WAITING",
+		3: "WORKFLOW_STATE_FAILED",
+	}
+	WorkflowState_value = map[string]int32{
+		"WORKFLOW_STATE_UNSPECIFIED": 0,
+		"WORKFLOW_STATE_RUNNING":     1,
+		"WORKFLOW_STATE_WAITING":     2,
+		"WORKFLOW_STATE_FAILED":      3,
+	}
+)
+
+func (x WorkflowState) Enum() *WorkflowState {
+	p := new(WorkflowState)
+	*p = x
+	return p
+}
+
+func (x WorkflowState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WorkflowState) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_manage_v1_manage_proto_enumTypes[2].Descriptor()
+}
+
+func (WorkflowState) Type() protoreflect.EnumType {
+	return &file_holdfast_manage_v1_manage_proto_enumTypes[2]
+}
+
+func (x WorkflowState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WorkflowState.Descriptor instead.
+func (WorkflowState) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{2}
+}
+
 // The change that a task makes to each job.
 type TaskAction int32
 
@@ -185,11 +242,11 @@ func (x TaskAction) String() string {
 }
 
 func (TaskAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_manage_v1_manage_proto_enumTypes[2].Descriptor()
+	return file_holdfast_manage_v1_manage_proto_enumTypes[3].Descriptor()
 }
 
 func (TaskAction) Type() protoreflect.EnumType {
-	return &file_holdfast_manage_v1_manage_proto_enumTypes[2]
+	return &file_holdfast_manage_v1_manage_proto_enumTypes[3]
 }
 
 func (x TaskAction) Number() protoreflect.EnumNumber {
@@ -198,7 +255,7 @@ func (x TaskAction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TaskAction.Descriptor instead.
 func (TaskAction) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{3}
 }
 
 // Whether a task has ended, and how. Treat unknown values as RUNNING.
@@ -246,11 +303,11 @@ func (x TaskState) String() string {
 }
 
 func (TaskState) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_manage_v1_manage_proto_enumTypes[3].Descriptor()
+	return file_holdfast_manage_v1_manage_proto_enumTypes[4].Descriptor()
 }
 
 func (TaskState) Type() protoreflect.EnumType {
-	return &file_holdfast_manage_v1_manage_proto_enumTypes[3]
+	return &file_holdfast_manage_v1_manage_proto_enumTypes[4]
 }
 
 func (x TaskState) Number() protoreflect.EnumNumber {
@@ -259,7 +316,7 @@ func (x TaskState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TaskState.Descriptor instead.
 func (TaskState) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{4}
 }
 
 // For GetOverview.
@@ -1270,6 +1327,162 @@ func (x *FailureGroup) GetFilter() *holdfastv1.JobFilter {
 	return nil
 }
 
+// For ListWorkflows.
+type ListWorkflowsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name. Empty: all queues, which share the page.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The workflows to list. Default: all.
+	State WorkflowState `protobuf:"varint,2,opt,name=state,proto3,enum=holdfast.manage.v1.WorkflowState" json:"state,omitempty"`
+	// The maximum number of workflows to return. 0..1000. Default and 0: 100.
+	PageSize uint32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous response's next_page_token. Only page_size may differ from the previous request.
+	// Empty: the first page.
+	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWorkflowsRequest) Reset() {
+	*x = ListWorkflowsRequest{}
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWorkflowsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWorkflowsRequest) ProtoMessage() {}
+
+func (x *ListWorkflowsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWorkflowsRequest.ProtoReflect.Descriptor instead.
+func (*ListWorkflowsRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ListWorkflowsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ListWorkflowsRequest) GetState() WorkflowState {
+	if x != nil {
+		return x.State
+	}
+	return WorkflowState_WORKFLOW_STATE_UNSPECIFIED
+}
+
+func (x *ListWorkflowsRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListWorkflowsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// From ListWorkflows.
+type ListWorkflowsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The workflows, in JOB_VIEW_BASIC. The failed ones come first, then the running ones.
+	Jobs []*holdfastv1.Job `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// Only with a `queue`: for the next page. A page may be empty and have one. Empty: there is none.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// How many jobs were examined for this page.
+	ScannedJobs uint32 `protobuf:"varint,3,opt,name=scanned_jobs,json=scannedJobs,proto3" json:"scanned_jobs,omitempty"`
+	// Only without a `queue`: up to 100 queues that may have more workflows. Ask for them by name.
+	IncompleteQueues []string `protobuf:"bytes,4,rep,name=incomplete_queues,json=incompleteQueues,proto3" json:"incomplete_queues,omitempty"`
+	// True if further queues may have workflows too: there are too many, or a shard is unavailable.
+	OmitsQueues   bool `protobuf:"varint,5,opt,name=omits_queues,json=omitsQueues,proto3" json:"omits_queues,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWorkflowsResponse) Reset() {
+	*x = ListWorkflowsResponse{}
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWorkflowsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWorkflowsResponse) ProtoMessage() {}
+
+func (x *ListWorkflowsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWorkflowsResponse.ProtoReflect.Descriptor instead.
+func (*ListWorkflowsResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ListWorkflowsResponse) GetJobs() []*holdfastv1.Job {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *ListWorkflowsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListWorkflowsResponse) GetScannedJobs() uint32 {
+	if x != nil {
+		return x.ScannedJobs
+	}
+	return 0
+}
+
+func (x *ListWorkflowsResponse) GetIncompleteQueues() []string {
+	if x != nil {
+		return x.IncompleteQueues
+	}
+	return nil
+}
+
+func (x *ListWorkflowsResponse) GetOmitsQueues() bool {
+	if x != nil {
+		return x.OmitsQueues
+	}
+	return false
+}
+
 // For CountJobs.
 type CountJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1292,7 +1505,7 @@ type CountJobsRequest struct {
 
 func (x *CountJobsRequest) Reset() {
 	*x = CountJobsRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[10]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1517,7 @@ func (x *CountJobsRequest) String() string {
 func (*CountJobsRequest) ProtoMessage() {}
 
 func (x *CountJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[10]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1530,7 @@ func (x *CountJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountJobsRequest.ProtoReflect.Descriptor instead.
 func (*CountJobsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CountJobsRequest) GetQueue() string {
@@ -1381,7 +1594,7 @@ type CountJobsResponse struct {
 
 func (x *CountJobsResponse) Reset() {
 	*x = CountJobsResponse{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[11]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1606,7 @@ func (x *CountJobsResponse) String() string {
 func (*CountJobsResponse) ProtoMessage() {}
 
 func (x *CountJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[11]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1619,7 @@ func (x *CountJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountJobsResponse.ProtoReflect.Descriptor instead.
 func (*CountJobsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CountJobsResponse) GetMatchingJobs() uint64 {
@@ -1486,7 +1699,7 @@ type TaskSpec struct {
 
 func (x *TaskSpec) Reset() {
 	*x = TaskSpec{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[12]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +1711,7 @@ func (x *TaskSpec) String() string {
 func (*TaskSpec) ProtoMessage() {}
 
 func (x *TaskSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[12]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +1724,7 @@ func (x *TaskSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSpec.ProtoReflect.Descriptor instead.
 func (*TaskSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TaskSpec) GetAction() TaskAction {
@@ -1613,7 +1826,7 @@ type StartTaskRequest struct {
 
 func (x *StartTaskRequest) Reset() {
 	*x = StartTaskRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[13]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1838,7 @@ func (x *StartTaskRequest) String() string {
 func (*StartTaskRequest) ProtoMessage() {}
 
 func (x *StartTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[13]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1851,7 @@ func (x *StartTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartTaskRequest.ProtoReflect.Descriptor instead.
 func (*StartTaskRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StartTaskRequest) GetSpec() *TaskSpec {
@@ -1707,7 +1920,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[14]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1719,7 +1932,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[14]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1732,7 +1945,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Task) GetId() string {
@@ -1851,7 +2064,7 @@ type GetTaskRequest struct {
 
 func (x *GetTaskRequest) Reset() {
 	*x = GetTaskRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[15]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +2076,7 @@ func (x *GetTaskRequest) String() string {
 func (*GetTaskRequest) ProtoMessage() {}
 
 func (x *GetTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[15]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +2089,7 @@ func (x *GetTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTaskRequest.ProtoReflect.Descriptor instead.
 func (*GetTaskRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetTaskRequest) GetId() string {
@@ -1897,7 +2110,7 @@ type CancelTaskRequest struct {
 
 func (x *CancelTaskRequest) Reset() {
 	*x = CancelTaskRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[16]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1909,7 +2122,7 @@ func (x *CancelTaskRequest) String() string {
 func (*CancelTaskRequest) ProtoMessage() {}
 
 func (x *CancelTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[16]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1922,7 +2135,7 @@ func (x *CancelTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTaskRequest.ProtoReflect.Descriptor instead.
 func (*CancelTaskRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CancelTaskRequest) GetId() string {
@@ -1946,7 +2159,7 @@ type ListTasksRequest struct {
 
 func (x *ListTasksRequest) Reset() {
 	*x = ListTasksRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[17]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2171,7 @@ func (x *ListTasksRequest) String() string {
 func (*ListTasksRequest) ProtoMessage() {}
 
 func (x *ListTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[17]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2184,7 @@ func (x *ListTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasksRequest.ProtoReflect.Descriptor instead.
 func (*ListTasksRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListTasksRequest) GetStale() bool {
@@ -2001,7 +2214,7 @@ type ListTasksResponse struct {
 
 func (x *ListTasksResponse) Reset() {
 	*x = ListTasksResponse{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[18]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2226,7 @@ func (x *ListTasksResponse) String() string {
 func (*ListTasksResponse) ProtoMessage() {}
 
 func (x *ListTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[18]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2239,7 @@ func (x *ListTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasksResponse.ProtoReflect.Descriptor instead.
 func (*ListTasksResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListTasksResponse) GetTasks() []*Task {
@@ -2060,7 +2273,7 @@ type HeldLease struct {
 
 func (x *HeldLease) Reset() {
 	*x = HeldLease{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[19]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2285,7 @@ func (x *HeldLease) String() string {
 func (*HeldLease) ProtoMessage() {}
 
 func (x *HeldLease) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[19]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2298,7 @@ func (x *HeldLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldLease.ProtoReflect.Descriptor instead.
 func (*HeldLease) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HeldLease) GetLease() *holdfastv1.Lease {
@@ -2126,14 +2339,16 @@ type ListNodeWorkersRequest struct {
 	// The leases to look up. 0..1000.
 	Leases []*HeldLease `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
 	// The waits to report. Unset: none.
-	Waits         *NodeWaitsRequest `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
+	Waits *NodeWaitsRequest `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
+	// The lease whose log to return. Unset: none.
+	LogOf         *holdfastv1.Lease `protobuf:"bytes,5,opt,name=log_of,json=logOf,proto3" json:"log_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListNodeWorkersRequest) Reset() {
 	*x = ListNodeWorkersRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[20]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2360,7 @@ func (x *ListNodeWorkersRequest) String() string {
 func (*ListNodeWorkersRequest) ProtoMessage() {}
 
 func (x *ListNodeWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[20]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2373,7 @@ func (x *ListNodeWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListNodeWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListNodeWorkersRequest) GetClusterId() string {
@@ -2189,6 +2404,13 @@ func (x *ListNodeWorkersRequest) GetWaits() *NodeWaitsRequest {
 	return nil
 }
 
+func (x *ListNodeWorkersRequest) GetLogOf() *holdfastv1.Lease {
+	if x != nil {
+		return x.LogOf
+	}
+	return nil
+}
+
 // From ListNodeWorkers.
 type ListNodeWorkersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2197,14 +2419,16 @@ type ListNodeWorkersResponse struct {
 	// One for each lease, in order. Empty where the node does not know the worker.
 	Holders []*holdfastv1.JobHolder `protobuf:"bytes,2,rep,name=holders,proto3" json:"holders,omitempty"`
 	// Unset: the request did not ask for them, or the node is older.
-	Waits         *NodeWaits `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`
+	Waits *NodeWaits `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`
+	// The log of `log_of`. Unset: the node has none.
+	Log           *holdfastv1.JobLog `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListNodeWorkersResponse) Reset() {
 	*x = ListNodeWorkersResponse{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[21]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2216,7 +2440,7 @@ func (x *ListNodeWorkersResponse) String() string {
 func (*ListNodeWorkersResponse) ProtoMessage() {}
 
 func (x *ListNodeWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[21]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2229,7 +2453,7 @@ func (x *ListNodeWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListNodeWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListNodeWorkersResponse) GetList() *ListWorkersResponse {
@@ -2253,6 +2477,13 @@ func (x *ListNodeWorkersResponse) GetWaits() *NodeWaits {
 	return nil
 }
 
+func (x *ListNodeWorkersResponse) GetLog() *holdfastv1.JobLog {
+	if x != nil {
+		return x.Log
+	}
+	return nil
+}
+
 // For GetDemand.
 type GetDemandRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2267,7 +2498,7 @@ type GetDemandRequest struct {
 
 func (x *GetDemandRequest) Reset() {
 	*x = GetDemandRequest{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[22]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2510,7 @@ func (x *GetDemandRequest) String() string {
 func (*GetDemandRequest) ProtoMessage() {}
 
 func (x *GetDemandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[22]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2523,7 @@ func (x *GetDemandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDemandRequest.ProtoReflect.Descriptor instead.
 func (*GetDemandRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetDemandRequest) GetQueue() string {
@@ -2321,7 +2552,7 @@ type GetDemandResponse struct {
 
 func (x *GetDemandResponse) Reset() {
 	*x = GetDemandResponse{}
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[23]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2333,7 +2564,7 @@ func (x *GetDemandResponse) String() string {
 func (*GetDemandResponse) ProtoMessage() {}
 
 func (x *GetDemandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[23]
+	mi := &file_holdfast_manage_v1_manage_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2346,7 +2577,7 @@ func (x *GetDemandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDemandResponse.ProtoReflect.Descriptor instead.
 func (*GetDemandResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetDemandResponse) GetDemand() uint32 {
@@ -2450,7 +2681,19 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"first_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tfirstTime\x127\n" +
 	"\tlast_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12$\n" +
 	"\x0eexample_job_id\x18\b \x01(\x04R\fexampleJobId\x12.\n" +
-	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\"\xfb\x01\n" +
+	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\"\xa1\x01\n" +
+	"\x14ListWorkflowsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x127\n" +
+	"\x05state\x18\x02 \x01(\x0e2!.holdfast.manage.v1.WorkflowStateR\x05state\x12\x1b\n" +
+	"\tpage_size\x18\x03 \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\"\xd8\x01\n" +
+	"\x15ListWorkflowsResponse\x12$\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x10.holdfast.v1.JobR\x04jobs\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
+	"\fscanned_jobs\x18\x03 \x01(\rR\vscannedJobs\x12+\n" +
+	"\x11incomplete_queues\x18\x04 \x03(\tR\x10incompleteQueues\x12!\n" +
+	"\fomits_queues\x18\x05 \x01(\bR\vomitsQueues\"\xfb\x01\n" +
 	"\x10CountJobsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.holdfast.v1.JobStateR\x05state\x12.\n" +
@@ -2518,17 +2761,19 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\x04R\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x16\n" +
-	"\x06number\x18\x04 \x01(\x04R\x06number\"\xe6\x01\n" +
+	"\x06number\x18\x04 \x01(\x04R\x06number\"\x91\x02\n" +
 	"\x16ListNodeWorkersRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12:\n" +
 	"\x04list\x18\x02 \x01(\v2&.holdfast.manage.v1.ListWorkersRequestR\x04list\x125\n" +
 	"\x06leases\x18\x03 \x03(\v2\x1d.holdfast.manage.v1.HeldLeaseR\x06leases\x12:\n" +
-	"\x05waits\x18\x04 \x01(\v2$.holdfast.manage.v1.NodeWaitsRequestR\x05waits\"\xbd\x01\n" +
+	"\x05waits\x18\x04 \x01(\v2$.holdfast.manage.v1.NodeWaitsRequestR\x05waits\x12)\n" +
+	"\x06log_of\x18\x05 \x01(\v2\x12.holdfast.v1.LeaseR\x05logOf\"\xe4\x01\n" +
 	"\x17ListNodeWorkersResponse\x12;\n" +
 	"\x04list\x18\x01 \x01(\v2'.holdfast.manage.v1.ListWorkersResponseR\x04list\x120\n" +
 	"\aholders\x18\x02 \x03(\v2\x16.holdfast.v1.JobHolderR\aholders\x123\n" +
-	"\x05waits\x18\x03 \x01(\v2\x1d.holdfast.manage.v1.NodeWaitsR\x05waits\"^\n" +
+	"\x05waits\x18\x03 \x01(\v2\x1d.holdfast.manage.v1.NodeWaitsR\x05waits\x12%\n" +
+	"\x03log\x18\x04 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\"^\n" +
 	"\x10GetDemandRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x124\n" +
 	"\bjob_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ajobTime\"+\n" +
@@ -2543,7 +2788,12 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x18WORKER_STATE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13WORKER_STATE_ACTIVE\x10\x01\x12\x15\n" +
 	"\x11WORKER_STATE_LOST\x10\x02\x12\x18\n" +
-	"\x14WORKER_STATE_STOPPED\x10\x03*n\n" +
+	"\x14WORKER_STATE_STOPPED\x10\x03*\x82\x01\n" +
+	"\rWorkflowState\x12\x1e\n" +
+	"\x1aWORKFLOW_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16WORKFLOW_STATE_RUNNING\x10\x01\x12\x1a\n" +
+	"\x16WORKFLOW_STATE_WAITING\x10\x02\x12\x19\n" +
+	"\x15WORKFLOW_STATE_FAILED\x10\x03*n\n" +
 	"\n" +
 	"TaskAction\x12\x1b\n" +
 	"\x17TASK_ACTION_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -2555,11 +2805,13 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x12TASK_STATE_RUNNING\x10\x01\x12\x13\n" +
 	"\x0fTASK_STATE_DONE\x10\x02\x12\x18\n" +
 	"\x14TASK_STATE_CANCELLED\x10\x03\x12\x15\n" +
-	"\x11TASK_STATE_FAILED\x10\x042\x9c\t\n" +
+	"\x11TASK_STATE_FAILED\x10\x042\x82\n" +
+	"\n" +
 	"\x06Manage\x12S\n" +
 	"\vGetOverview\x12&.holdfast.manage.v1.GetOverviewRequest\x1a\x1c.holdfast.manage.v1.Overview\x12^\n" +
 	"\vListWorkers\x12&.holdfast.manage.v1.ListWorkersRequest\x1a'.holdfast.manage.v1.ListWorkersResponse\x12d\n" +
-	"\rGroupFailures\x12(.holdfast.manage.v1.GroupFailuresRequest\x1a).holdfast.manage.v1.GroupFailuresResponse\x12X\n" +
+	"\rGroupFailures\x12(.holdfast.manage.v1.GroupFailuresRequest\x1a).holdfast.manage.v1.GroupFailuresResponse\x12d\n" +
+	"\rListWorkflows\x12(.holdfast.manage.v1.ListWorkflowsRequest\x1a).holdfast.manage.v1.ListWorkflowsResponse\x12X\n" +
 	"\tCountJobs\x12$.holdfast.manage.v1.CountJobsRequest\x1a%.holdfast.manage.v1.CountJobsResponse\x12X\n" +
 	"\tGetDemand\x12$.holdfast.manage.v1.GetDemandRequest\x1a%.holdfast.manage.v1.GetDemandResponse\x12F\n" +
 	"\x03Why\x12\x1e.holdfast.manage.v1.WhyRequest\x1a\x1f.holdfast.manage.v1.WhyResponse\x12^\n" +
@@ -2587,136 +2839,147 @@ func file_holdfast_manage_v1_manage_proto_rawDescGZIP() []byte {
 	return file_holdfast_manage_v1_manage_proto_rawDescData
 }
 
-var file_holdfast_manage_v1_manage_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_holdfast_manage_v1_manage_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_holdfast_manage_v1_manage_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_holdfast_manage_v1_manage_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_holdfast_manage_v1_manage_proto_goTypes = []any{
 	(ProblemSeverity)(0),              // 0: holdfast.manage.v1.ProblemSeverity
 	(WorkerState)(0),                  // 1: holdfast.manage.v1.WorkerState
-	(TaskAction)(0),                   // 2: holdfast.manage.v1.TaskAction
-	(TaskState)(0),                    // 3: holdfast.manage.v1.TaskState
-	(*GetOverviewRequest)(nil),        // 4: holdfast.manage.v1.GetOverviewRequest
-	(*Overview)(nil),                  // 5: holdfast.manage.v1.Overview
-	(*Problem)(nil),                   // 6: holdfast.manage.v1.Problem
-	(*History)(nil),                   // 7: holdfast.manage.v1.History
-	(*ListWorkersRequest)(nil),        // 8: holdfast.manage.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),       // 9: holdfast.manage.v1.ListWorkersResponse
-	(*Worker)(nil),                    // 10: holdfast.manage.v1.Worker
-	(*GroupFailuresRequest)(nil),      // 11: holdfast.manage.v1.GroupFailuresRequest
-	(*GroupFailuresResponse)(nil),     // 12: holdfast.manage.v1.GroupFailuresResponse
-	(*FailureGroup)(nil),              // 13: holdfast.manage.v1.FailureGroup
-	(*CountJobsRequest)(nil),          // 14: holdfast.manage.v1.CountJobsRequest
-	(*CountJobsResponse)(nil),         // 15: holdfast.manage.v1.CountJobsResponse
-	(*TaskSpec)(nil),                  // 16: holdfast.manage.v1.TaskSpec
-	(*StartTaskRequest)(nil),          // 17: holdfast.manage.v1.StartTaskRequest
-	(*Task)(nil),                      // 18: holdfast.manage.v1.Task
-	(*GetTaskRequest)(nil),            // 19: holdfast.manage.v1.GetTaskRequest
-	(*CancelTaskRequest)(nil),         // 20: holdfast.manage.v1.CancelTaskRequest
-	(*ListTasksRequest)(nil),          // 21: holdfast.manage.v1.ListTasksRequest
-	(*ListTasksResponse)(nil),         // 22: holdfast.manage.v1.ListTasksResponse
-	(*HeldLease)(nil),                 // 23: holdfast.manage.v1.HeldLease
-	(*ListNodeWorkersRequest)(nil),    // 24: holdfast.manage.v1.ListNodeWorkersRequest
-	(*ListNodeWorkersResponse)(nil),   // 25: holdfast.manage.v1.ListNodeWorkersResponse
-	(*GetDemandRequest)(nil),          // 26: holdfast.manage.v1.GetDemandRequest
-	(*GetDemandResponse)(nil),         // 27: holdfast.manage.v1.GetDemandResponse
-	(*timestamppb.Timestamp)(nil),     // 28: google.protobuf.Timestamp
-	(*holdfastv1.QueueCounts)(nil),    // 29: holdfast.v1.QueueCounts
-	(*holdfastv1.QueueActivity)(nil),  // 30: holdfast.v1.QueueActivity
-	(*holdfastv1.WorkerIdentity)(nil), // 31: holdfast.v1.WorkerIdentity
-	(*holdfastv1.CallWarning)(nil),    // 32: holdfast.v1.CallWarning
-	(holdfastv1.JobState)(0),          // 33: holdfast.v1.JobState
-	(*holdfastv1.JobFilter)(nil),      // 34: holdfast.v1.JobFilter
-	(*durationpb.Duration)(nil),       // 35: google.protobuf.Duration
-	(*holdfastv1.Lease)(nil),          // 36: holdfast.v1.Lease
-	(*NodeWaitsRequest)(nil),          // 37: holdfast.manage.v1.NodeWaitsRequest
-	(*holdfastv1.JobHolder)(nil),      // 38: holdfast.v1.JobHolder
-	(*NodeWaits)(nil),                 // 39: holdfast.manage.v1.NodeWaits
-	(*WhyRequest)(nil),                // 40: holdfast.manage.v1.WhyRequest
-	(*ListTransitRequest)(nil),        // 41: holdfast.manage.v1.ListTransitRequest
-	(*ListTransitJobsRequest)(nil),    // 42: holdfast.manage.v1.ListTransitJobsRequest
-	(*DeleteTransitJobsRequest)(nil),  // 43: holdfast.manage.v1.DeleteTransitJobsRequest
-	(*WhyResponse)(nil),               // 44: holdfast.manage.v1.WhyResponse
-	(*ListTransitResponse)(nil),       // 45: holdfast.manage.v1.ListTransitResponse
-	(*ListTransitJobsResponse)(nil),   // 46: holdfast.manage.v1.ListTransitJobsResponse
-	(*DeleteTransitJobsResponse)(nil), // 47: holdfast.manage.v1.DeleteTransitJobsResponse
+	(WorkflowState)(0),                // 2: holdfast.manage.v1.WorkflowState
+	(TaskAction)(0),                   // 3: holdfast.manage.v1.TaskAction
+	(TaskState)(0),                    // 4: holdfast.manage.v1.TaskState
+	(*GetOverviewRequest)(nil),        // 5: holdfast.manage.v1.GetOverviewRequest
+	(*Overview)(nil),                  // 6: holdfast.manage.v1.Overview
+	(*Problem)(nil),                   // 7: holdfast.manage.v1.Problem
+	(*History)(nil),                   // 8: holdfast.manage.v1.History
+	(*ListWorkersRequest)(nil),        // 9: holdfast.manage.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),       // 10: holdfast.manage.v1.ListWorkersResponse
+	(*Worker)(nil),                    // 11: holdfast.manage.v1.Worker
+	(*GroupFailuresRequest)(nil),      // 12: holdfast.manage.v1.GroupFailuresRequest
+	(*GroupFailuresResponse)(nil),     // 13: holdfast.manage.v1.GroupFailuresResponse
+	(*FailureGroup)(nil),              // 14: holdfast.manage.v1.FailureGroup
+	(*ListWorkflowsRequest)(nil),      // 15: holdfast.manage.v1.ListWorkflowsRequest
+	(*ListWorkflowsResponse)(nil),     // 16: holdfast.manage.v1.ListWorkflowsResponse
+	(*CountJobsRequest)(nil),          // 17: holdfast.manage.v1.CountJobsRequest
+	(*CountJobsResponse)(nil),         // 18: holdfast.manage.v1.CountJobsResponse
+	(*TaskSpec)(nil),                  // 19: holdfast.manage.v1.TaskSpec
+	(*StartTaskRequest)(nil),          // 20: holdfast.manage.v1.StartTaskRequest
+	(*Task)(nil),                      // 21: holdfast.manage.v1.Task
+	(*GetTaskRequest)(nil),            // 22: holdfast.manage.v1.GetTaskRequest
+	(*CancelTaskRequest)(nil),         // 23: holdfast.manage.v1.CancelTaskRequest
+	(*ListTasksRequest)(nil),          // 24: holdfast.manage.v1.ListTasksRequest
+	(*ListTasksResponse)(nil),         // 25: holdfast.manage.v1.ListTasksResponse
+	(*HeldLease)(nil),                 // 26: holdfast.manage.v1.HeldLease
+	(*ListNodeWorkersRequest)(nil),    // 27: holdfast.manage.v1.ListNodeWorkersRequest
+	(*ListNodeWorkersResponse)(nil),   // 28: holdfast.manage.v1.ListNodeWorkersResponse
+	(*GetDemandRequest)(nil),          // 29: holdfast.manage.v1.GetDemandRequest
+	(*GetDemandResponse)(nil),         // 30: holdfast.manage.v1.GetDemandResponse
+	(*timestamppb.Timestamp)(nil),     // 31: google.protobuf.Timestamp
+	(*holdfastv1.QueueCounts)(nil),    // 32: holdfast.v1.QueueCounts
+	(*holdfastv1.QueueActivity)(nil),  // 33: holdfast.v1.QueueActivity
+	(*holdfastv1.WorkerIdentity)(nil), // 34: holdfast.v1.WorkerIdentity
+	(*holdfastv1.CallWarning)(nil),    // 35: holdfast.v1.CallWarning
+	(holdfastv1.JobState)(0),          // 36: holdfast.v1.JobState
+	(*holdfastv1.JobFilter)(nil),      // 37: holdfast.v1.JobFilter
+	(*holdfastv1.Job)(nil),            // 38: holdfast.v1.Job
+	(*durationpb.Duration)(nil),       // 39: google.protobuf.Duration
+	(*holdfastv1.Lease)(nil),          // 40: holdfast.v1.Lease
+	(*NodeWaitsRequest)(nil),          // 41: holdfast.manage.v1.NodeWaitsRequest
+	(*holdfastv1.JobHolder)(nil),      // 42: holdfast.v1.JobHolder
+	(*NodeWaits)(nil),                 // 43: holdfast.manage.v1.NodeWaits
+	(*holdfastv1.JobLog)(nil),         // 44: holdfast.v1.JobLog
+	(*WhyRequest)(nil),                // 45: holdfast.manage.v1.WhyRequest
+	(*ListTransitRequest)(nil),        // 46: holdfast.manage.v1.ListTransitRequest
+	(*ListTransitJobsRequest)(nil),    // 47: holdfast.manage.v1.ListTransitJobsRequest
+	(*DeleteTransitJobsRequest)(nil),  // 48: holdfast.manage.v1.DeleteTransitJobsRequest
+	(*WhyResponse)(nil),               // 49: holdfast.manage.v1.WhyResponse
+	(*ListTransitResponse)(nil),       // 50: holdfast.manage.v1.ListTransitResponse
+	(*ListTransitJobsResponse)(nil),   // 51: holdfast.manage.v1.ListTransitJobsResponse
+	(*DeleteTransitJobsResponse)(nil), // 52: holdfast.manage.v1.DeleteTransitJobsResponse
 }
 var file_holdfast_manage_v1_manage_proto_depIdxs = []int32{
-	28, // 0: holdfast.manage.v1.Overview.time:type_name -> google.protobuf.Timestamp
-	28, // 1: holdfast.manage.v1.Overview.sample_time:type_name -> google.protobuf.Timestamp
-	29, // 2: holdfast.manage.v1.Overview.counts:type_name -> holdfast.v1.QueueCounts
-	30, // 3: holdfast.manage.v1.Overview.activity:type_name -> holdfast.v1.QueueActivity
-	6,  // 4: holdfast.manage.v1.Overview.problems:type_name -> holdfast.manage.v1.Problem
-	7,  // 5: holdfast.manage.v1.Overview.history:type_name -> holdfast.manage.v1.History
+	31, // 0: holdfast.manage.v1.Overview.time:type_name -> google.protobuf.Timestamp
+	31, // 1: holdfast.manage.v1.Overview.sample_time:type_name -> google.protobuf.Timestamp
+	32, // 2: holdfast.manage.v1.Overview.counts:type_name -> holdfast.v1.QueueCounts
+	33, // 3: holdfast.manage.v1.Overview.activity:type_name -> holdfast.v1.QueueActivity
+	7,  // 4: holdfast.manage.v1.Overview.problems:type_name -> holdfast.manage.v1.Problem
+	8,  // 5: holdfast.manage.v1.Overview.history:type_name -> holdfast.manage.v1.History
 	0,  // 6: holdfast.manage.v1.Problem.severity:type_name -> holdfast.manage.v1.ProblemSeverity
-	28, // 7: holdfast.manage.v1.Problem.since:type_name -> google.protobuf.Timestamp
-	10, // 8: holdfast.manage.v1.ListWorkersResponse.workers:type_name -> holdfast.manage.v1.Worker
-	31, // 9: holdfast.manage.v1.Worker.identity:type_name -> holdfast.v1.WorkerIdentity
+	31, // 7: holdfast.manage.v1.Problem.since:type_name -> google.protobuf.Timestamp
+	11, // 8: holdfast.manage.v1.ListWorkersResponse.workers:type_name -> holdfast.manage.v1.Worker
+	34, // 9: holdfast.manage.v1.Worker.identity:type_name -> holdfast.v1.WorkerIdentity
 	1,  // 10: holdfast.manage.v1.Worker.state:type_name -> holdfast.manage.v1.WorkerState
-	28, // 11: holdfast.manage.v1.Worker.connect_time:type_name -> google.protobuf.Timestamp
-	28, // 12: holdfast.manage.v1.Worker.last_heard_time:type_name -> google.protobuf.Timestamp
-	28, // 13: holdfast.manage.v1.Worker.busy_time:type_name -> google.protobuf.Timestamp
-	28, // 14: holdfast.manage.v1.Worker.stuck_time:type_name -> google.protobuf.Timestamp
-	13, // 15: holdfast.manage.v1.GroupFailuresResponse.groups:type_name -> holdfast.manage.v1.FailureGroup
-	32, // 16: holdfast.manage.v1.GroupFailuresResponse.warnings:type_name -> holdfast.v1.CallWarning
-	33, // 17: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
-	28, // 18: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
-	28, // 19: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
-	34, // 20: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
-	33, // 21: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
-	34, // 22: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
-	2,  // 23: holdfast.manage.v1.CountJobsRequest.action:type_name -> holdfast.manage.v1.TaskAction
-	32, // 24: holdfast.manage.v1.CountJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
-	2,  // 25: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
-	33, // 26: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
-	34, // 27: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
-	16, // 28: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
-	35, // 29: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	16, // 30: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
-	3,  // 31: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
-	28, // 32: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
-	28, // 33: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
-	32, // 34: holdfast.manage.v1.Task.warnings:type_name -> holdfast.v1.CallWarning
-	18, // 35: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
-	36, // 36: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
-	8,  // 37: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
-	23, // 38: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
-	37, // 39: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
-	9,  // 40: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
-	38, // 41: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
-	39, // 42: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
-	35, // 43: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
-	4,  // 44: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
-	8,  // 45: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
-	11, // 46: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
-	14, // 47: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
-	26, // 48: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
-	40, // 49: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
-	41, // 50: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
-	42, // 51: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
-	43, // 52: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
-	17, // 53: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
-	19, // 54: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
-	21, // 55: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
-	20, // 56: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
-	24, // 57: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
-	5,  // 58: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
-	9,  // 59: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
-	12, // 60: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
-	15, // 61: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
-	27, // 62: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
-	44, // 63: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
-	45, // 64: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
-	46, // 65: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
-	47, // 66: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
-	18, // 67: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
-	18, // 68: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
-	22, // 69: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
-	18, // 70: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
-	25, // 71: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
-	58, // [58:72] is the sub-list for method output_type
-	44, // [44:58] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	31, // 11: holdfast.manage.v1.Worker.connect_time:type_name -> google.protobuf.Timestamp
+	31, // 12: holdfast.manage.v1.Worker.last_heard_time:type_name -> google.protobuf.Timestamp
+	31, // 13: holdfast.manage.v1.Worker.busy_time:type_name -> google.protobuf.Timestamp
+	31, // 14: holdfast.manage.v1.Worker.stuck_time:type_name -> google.protobuf.Timestamp
+	14, // 15: holdfast.manage.v1.GroupFailuresResponse.groups:type_name -> holdfast.manage.v1.FailureGroup
+	35, // 16: holdfast.manage.v1.GroupFailuresResponse.warnings:type_name -> holdfast.v1.CallWarning
+	36, // 17: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
+	31, // 18: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
+	31, // 19: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
+	37, // 20: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
+	2,  // 21: holdfast.manage.v1.ListWorkflowsRequest.state:type_name -> holdfast.manage.v1.WorkflowState
+	38, // 22: holdfast.manage.v1.ListWorkflowsResponse.jobs:type_name -> holdfast.v1.Job
+	36, // 23: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
+	37, // 24: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
+	3,  // 25: holdfast.manage.v1.CountJobsRequest.action:type_name -> holdfast.manage.v1.TaskAction
+	35, // 26: holdfast.manage.v1.CountJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	3,  // 27: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
+	36, // 28: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
+	37, // 29: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
+	19, // 30: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
+	39, // 31: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	19, // 32: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
+	4,  // 33: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
+	31, // 34: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
+	31, // 35: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
+	35, // 36: holdfast.manage.v1.Task.warnings:type_name -> holdfast.v1.CallWarning
+	21, // 37: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
+	40, // 38: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
+	9,  // 39: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
+	26, // 40: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
+	41, // 41: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
+	40, // 42: holdfast.manage.v1.ListNodeWorkersRequest.log_of:type_name -> holdfast.v1.Lease
+	10, // 43: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
+	42, // 44: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
+	43, // 45: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
+	44, // 46: holdfast.manage.v1.ListNodeWorkersResponse.log:type_name -> holdfast.v1.JobLog
+	39, // 47: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
+	5,  // 48: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
+	9,  // 49: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
+	12, // 50: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
+	15, // 51: holdfast.manage.v1.Manage.ListWorkflows:input_type -> holdfast.manage.v1.ListWorkflowsRequest
+	17, // 52: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
+	29, // 53: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
+	45, // 54: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
+	46, // 55: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
+	47, // 56: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
+	48, // 57: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
+	20, // 58: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
+	22, // 59: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
+	24, // 60: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
+	23, // 61: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
+	27, // 62: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
+	6,  // 63: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
+	10, // 64: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
+	13, // 65: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
+	16, // 66: holdfast.manage.v1.Manage.ListWorkflows:output_type -> holdfast.manage.v1.ListWorkflowsResponse
+	18, // 67: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
+	30, // 68: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
+	49, // 69: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
+	50, // 70: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
+	51, // 71: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
+	52, // 72: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
+	21, // 73: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
+	21, // 74: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
+	25, // 75: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
+	21, // 76: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
+	28, // 77: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
+	63, // [63:78] is the sub-list for method output_type
+	48, // [48:63] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_manage_v1_manage_proto_init() }
@@ -2731,8 +2994,8 @@ func file_holdfast_manage_v1_manage_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_manage_v1_manage_proto_rawDesc), len(file_holdfast_manage_v1_manage_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   24,
+			NumEnums:      5,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -23,6 +23,7 @@ const (
 	Manage_GetOverview_FullMethodName       = "/holdfast.manage.v1.Manage/GetOverview"
 	Manage_ListWorkers_FullMethodName       = "/holdfast.manage.v1.Manage/ListWorkers"
 	Manage_GroupFailures_FullMethodName     = "/holdfast.manage.v1.Manage/GroupFailures"
+	Manage_ListWorkflows_FullMethodName     = "/holdfast.manage.v1.Manage/ListWorkflows"
 	Manage_CountJobs_FullMethodName         = "/holdfast.manage.v1.Manage/CountJobs"
 	Manage_GetDemand_FullMethodName         = "/holdfast.manage.v1.Manage/GetDemand"
 	Manage_Why_FullMethodName               = "/holdfast.manage.v1.Manage/Why"
@@ -54,6 +55,11 @@ type ManageClient interface {
 	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
 	GroupFailures(ctx context.Context, in *GroupFailuresRequest, opts ...grpc.CallOption) (*GroupFailuresResponse, error)
+	// Lists workflows: jobs that have steps and no parent. So a workflow appears with its first step.
+	// A call examines at most 10000 jobs. Further codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency:
+	// a read.
+	// Options: permission=inspect queue_field=queue read_only
+	ListWorkflows(ctx context.Context, in *ListWorkflowsRequest, opts ...grpc.CallOption) (*ListWorkflowsResponse, error)
 	// Counts the jobs that a task with the same queue, state and filter would change. Further codes:
 	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
@@ -129,6 +135,16 @@ func (c *manageClient) GroupFailures(ctx context.Context, in *GroupFailuresReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GroupFailuresResponse)
 	err := c.cc.Invoke(ctx, Manage_GroupFailures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *manageClient) ListWorkflows(ctx context.Context, in *ListWorkflowsRequest, opts ...grpc.CallOption) (*ListWorkflowsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListWorkflowsResponse)
+	err := c.cc.Invoke(ctx, Manage_ListWorkflows_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -254,6 +270,11 @@ type ManageServer interface {
 	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
 	GroupFailures(context.Context, *GroupFailuresRequest) (*GroupFailuresResponse, error)
+	// Lists workflows: jobs that have steps and no parent. So a workflow appears with its first step.
+	// A call examines at most 10000 jobs. Further codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency:
+	// a read.
+	// Options: permission=inspect queue_field=queue read_only
+	ListWorkflows(context.Context, *ListWorkflowsRequest) (*ListWorkflowsResponse, error)
 	// Counts the jobs that a task with the same queue, state and filter would change. Further codes:
 	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
@@ -313,6 +334,9 @@ func (UnimplementedManageServer) ListWorkers(context.Context, *ListWorkersReques
 }
 func (UnimplementedManageServer) GroupFailures(context.Context, *GroupFailuresRequest) (*GroupFailuresResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GroupFailures not implemented")
+}
+func (UnimplementedManageServer) ListWorkflows(context.Context, *ListWorkflowsRequest) (*ListWorkflowsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListWorkflows not implemented")
 }
 func (UnimplementedManageServer) CountJobs(context.Context, *CountJobsRequest) (*CountJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CountJobs not implemented")
@@ -415,6 +439,24 @@ func _Manage_GroupFailures_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ManageServer).GroupFailures(ctx, req.(*GroupFailuresRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Manage_ListWorkflows_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListWorkflowsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ManageServer).ListWorkflows(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Manage_ListWorkflows_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ManageServer).ListWorkflows(ctx, req.(*ListWorkflowsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -617,6 +659,10 @@ var Manage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GroupFailures",
 			Handler:    _Manage_GroupFailures_Handler,
+		},
+		{
+			MethodName: "ListWorkflows",
+			Handler:    _Manage_ListWorkflows_Handler,
 		},
 		{
 			MethodName: "CountJobs",
