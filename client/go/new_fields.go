@@ -33,6 +33,8 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 		return newInSendMessageRequest(m, known)
 	case *holdfastv1.KickJobsRequest:
 		return newInKickJobsRequest(m, known)
+	case *holdfastv1.PeekRequest:
+		return newInPeekRequest(m, known)
 	case *holdfastv1.ListJobsRequest:
 		return newInListJobsRequest(m, known)
 	case *holdfastv1.PurgeQueueRequest:
@@ -251,6 +253,18 @@ func newInKickJobsRequest(
 	}
 	if known < 8 && len(m.Steps) > 0 {
 		return "Steps", 8
+	}
+	return "", 0
+}
+
+func newInPeekRequest(
+	m *holdfastv1.PeekRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 8 && m.WithLog {
+		return "WithLog", 8
 	}
 	return "", 0
 }

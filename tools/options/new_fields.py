@@ -43,6 +43,7 @@ LEVELS = {
     "GroupOverrides.max_jobs": "kLevelOfGroupCaps",
     "UpdateQueueRequest.retroactive_ttl": "kLevelOfWarnings",
     "KickJobsRequest.steps": "kLevelOfWaits",
+    "PeekRequest.with_log": "kLevelOfEdits",
 }
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",
@@ -149,9 +150,9 @@ LANGUAGES = (
                "  private NewFields() {{}}\n\n"
                "  /** Returns the level of a field that is set and newer than `known`, or 0. */\n"
                "  static int levelIn(Message request, int known) {{\n"
-               "{dispatch}    return 0;\n  }}\n{functions}}}\n",
+               "    return{dispatch} 0;\n  }}\n{functions}}}\n",
         version="\n      {level}, new int[] {{{numbers}}},",
-        dispatch="    if (request instanceof {message} m) {{\n      return in(m, known);\n    }}\n",
+        dispatch=" request instanceof {message} m ? in(m, known)\n        :",
         function="\n  private static int in({message} m, int known) {{\n"
                  "{body}    return 0;\n  }}\n",
         check="    if (known < {level} && {is_set}) {{\n      return {level};\n    }}\n",

@@ -33,7 +33,7 @@ import * as enqueueCalls from './calls/enqueue';
 import * as groupCalls from './calls/groups';
 import type { GroupInfo, GroupName, ListGroupsOptions, UpdateGroupOptions } from './calls/groups';
 import * as historyCalls from './calls/history';
-import type { ListJobsOptions } from './calls/history';
+import type { EditJobOptions, GetJobOptions, ListJobsOptions } from './calls/history';
 import * as jobCalls from './calls/jobs';
 import type { CompleteOptions, ReleaseOptions, ReserveOptions } from './calls/jobs';
 import * as pushCalls from './calls/push';
@@ -43,7 +43,7 @@ import type { JobState, PurgeOptions, QueueInfo, UpdateQueueOptions } from './ca
 import * as scheduleCalls from './calls/schedules';
 import type { ScheduleInfo, ScheduleOptions, Timing } from './calls/schedules';
 import * as stepCalls from './calls/steps';
-import type { SendOptions, StepInfo } from './calls/steps';
+import type { ListWorkflowsOptions, SendOptions, StepInfo } from './calls/steps';
 import * as taskCalls from './calls/tasks';
 import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
 import { ClusterBackend } from './cluster_backend';
@@ -339,7 +339,7 @@ export class Client {
    * Finds a job by its id, by `{ queue, dedupKey }`, or by `{ queue, parentId, step }`. A finished
    * job is not found, unless you ask for its record with `withFinished`.
    */
-  getJob(id: number | JobKey | ChildKey, options?: { withFinished?: boolean }): Promise<JobInfo> {
+  getJob(id: number | JobKey | ChildKey, options?: GetJobOptions): Promise<JobInfo> {
     return historyCalls.getJob(this, id, options);
   }
 
@@ -392,7 +392,31 @@ export class Client {
     return historyCalls.rerunJob(this, id);
   }
 
+  /**
+   * Replaces a failed job by a changed copy that is ready, and resolves with the copy's id. There
+   * are never two jobs or none. The copy has no attempts or failures, and keeps all that you do not
+   * change.
+   *
+   * The job must be buried, be a dead letter or wait for a retry, and be no part of a workflow.
+   * Otherwise the call rejects with `JOB_NOT_KICKABLE`. It needs feature level 8, and the
+   * permissions `manage`, `inspect` and `enqueue`.
+   */
+  editJob(queue: string, id: number, options: EditJobOptions): Promise<number> {
+    return historyCalls.editJob(this, queue, id, options);
+  }
+
   // Workflows
+
+  /**
+   * The jobs that have steps and no parent, in one queue or in all. They have no body, attributes
+   * or dedup key: use `getJob` for those.
+   */
+  listWorkflows(
+    queue = '',
+    options?: ListWorkflowsOptions,
+  ): AsyncGenerator<JobInfo, void, undefined> {
+    return stepCalls.listWorkflows(this, queue, options);
+  }
 
   /** The rows of a job's steps, or of its record, oldest first. */
   listSteps(id: number): Promise<StepInfo[]> {

@@ -90,6 +90,9 @@ export interface JobInfo {
   pendingUntil?: Date | undefined;
   /** The latest of its latest attempt, until it has finished. */
   progress?: Progress | undefined;
+  /** The last lines of `job.log`, from `getJob` with `withLog`. */
+  log?: string | undefined;
+  logReceivedAt?: Date | undefined;
   /** Its first and its last hand-out. They are kept if the job keeps a record. */
   firstStartedAt?: Date | undefined;
   startedAt?: Date | undefined;
@@ -204,6 +207,7 @@ export function toJobInfo(job: JobMessage, codec: Codec): JobInfo {
     },
     firstStartedAt: fromTimestamp(job.firstStartTime),
     startedAt: fromTimestamp(job.startTime),
+    ...(job.log && { log: job.log.text ?? '', logReceivedAt: fromTimestamp(job.log.time) }),
     ...(job.end && fromEnd(job.end, codec)),
   };
 }

@@ -13,6 +13,7 @@ import type { JobSpec } from '../generated/holdfast/v1/job';
 import type { KickJobsRequest } from '../generated/holdfast/v1/holdfast';
 import type { ListGroupsRequest } from '../generated/holdfast/v1/queue';
 import type { ListJobsRequest } from '../generated/holdfast/v1/holdfast';
+import type { PeekRequest } from '../generated/holdfast/v1/holdfast';
 import type { PurgeQueueRequest } from '../generated/holdfast/v1/holdfast';
 import type { PushSettings } from '../generated/holdfast/push/v1/push';
 import type { PutScheduleRequest } from '../generated/holdfast/schedule/v1/schedule';
@@ -174,6 +175,13 @@ function inSendMessageRequest(m: SendMessageRequest, known: number): Found {
 function inKickJobsRequest(m: KickJobsRequest, known: number): Found {
   if (known < 8 && m.steps?.length) {
     return { name: 'steps', level: 8, field: 'steps' };
+  }
+  return undefined;
+}
+
+function inPeekRequest(m: PeekRequest, known: number): Found {
+  if (known < 8 && m.withLog) {
+    return { name: 'withLog', level: 8, field: 'with_log' };
   }
   return undefined;
 }
@@ -351,6 +359,7 @@ export const BY_METHOD: Partial<Record<string, (m: object, known: number) => Fou
   addSteps: inAddStepsRequest,
   sendMessage: inSendMessageRequest,
   kickJobs: inKickJobsRequest,
+  peek: inPeekRequest,
   listJobs: inListJobsRequest,
   purgeQueue: inPurgeQueueRequest,
   updateQueue: inUpdateQueueRequest,

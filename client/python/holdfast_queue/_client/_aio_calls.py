@@ -43,6 +43,7 @@ class AsyncCalls(HasClient):
     finish_job = on_thread(Client.finish_job)
     send = on_thread(Client.send)
     rerun_job = on_thread(Client.rerun_job)
+    edit_job = on_thread(Client.edit_job)
     get_batch = on_thread(Client.get_batch)
     cancel_batch = on_thread(Client.cancel_batch)
     put_schedule = on_thread(Client.put_schedule)
@@ -133,6 +134,19 @@ class AsyncCalls(HasClient):
         """See Client.list_steps. Use it with `async for`."""
         items = self.sync.list_steps(
             id,
+        )
+        return iterate(items)
+
+    def list_workflows(
+        self,
+        queue: str = "",
+        *,
+        state: str | None = None,
+    ) -> AsyncIterator[JobInfo]:
+        """See Client.list_workflows. Use it with `async for`."""
+        items = self.sync.list_workflows(
+            queue,
+            state=state,
         )
         return iterate(items)
 

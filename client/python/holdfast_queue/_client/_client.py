@@ -79,7 +79,7 @@ from . import _batches, _bulk_tasks, _groups, _history, _jobs, _push, _queues, _
 from ._batch import Batch
 from ._bulk_tasks import TaskOptions
 from ._groups import GroupInfo
-from ._history import KEEP_S
+from ._history import KEEP_S, UNCHANGED
 from ._interfaces import Sender
 from ._pending import PendingJob, add_pending
 from ._polls import LATE_S, Polls
@@ -686,6 +686,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         parent: int | None = None,
         step: str | None = None,
         with_finished: bool = False,
+        with_log: bool = False,
     ) -> JobInfo:
         """A finished job is not found, unless you ask for its record with with_finished.
 
@@ -693,6 +694,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         newest unfinished job. With one, it names the job while that scope lasts. Version 0.2 fails
         with the reason SERVER_TOO_OLD.
         queue, parent, step: name a child in a workflow, for as long as it is in that queue.
+        with_log: also gets JobInfo.log, if the job is running and its worker has sent one. That
+        takes up to a second if a node is down.
         """
         return _history.get_job(
             self,
@@ -702,6 +705,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             parent=parent,
             step=step,
             with_finished=with_finished,
+            with_log=with_log,
         )
 
     def list_jobs(
@@ -866,9 +870,51 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """The stored steps of a job or of its record, oldest first."""
         yield from _history.list_steps(self, id)
 
+    def list_workflows(self, queue: str = "", *, state: str | None = None) -> Iterator[JobInfo]:
+        """The jobs that have steps and no parent, in one queue or in all.
+
+        state: "running", "waiting" or "failed". A waiting workflow waits for children, a timer, a
+        message or a retry. The jobs have no body, attributes or dedup_key: use get_job for those.
+        """
+        yield from _history.list_workflows(self, queue, state)
+
     def rerun_job(self, id: int) -> int:
         """Enqueues a copy of a finished job from its record, and returns the copy's id."""
         return _history.rerun_job(self, id)
+
+    def edit_job(
+        self,
+        queue: str | TypedQueue[D, Any],
+        id: int,
+        *,
+        data: D = UNCHANGED,
+        set_attributes: Mapping[str, str] | None = None,
+        remove_attributes: Iterable[str] = (),
+        priority: int | None = None,
+        allow_reordering: bool = False,
+    ) -> int:
+        """Replaces a failed job by a changed copy that is ready, and returns the copy's id.
+
+            hf.edit_job("mail", job.id, data={"to": "anna@example.com"})
+
+        There are never two jobs or none. The copy has no attempts or failures, and keeps all that
+        you do not change. data: replaces the whole body. allow_reordering: lets the copy go behind
+        the other jobs of an ordered group.
+
+        The job must be buried, be a dead letter or wait for a retry, and be no part of a workflow.
+        Otherwise the call fails with JOB_NOT_KICKABLE. It needs feature level 8, and the
+        permissions manage, inspect and enqueue.
+        """
+        return _history.edit_job(
+            self,
+            queue,
+            id,
+            data=data,
+            set_attributes=set_attributes,
+            remove_attributes=remove_attributes,
+            priority=priority,
+            allow_reordering=allow_reordering,
+        )
 
     # --- Batches.
 

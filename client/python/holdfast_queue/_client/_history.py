@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from .._job._job_filters import to_filter
@@ -11,16 +11,22 @@ from .._job._results import encode_data
 from .._job._step_names import checked_name
 from .._job._step_rows import StepInfo, read_rows, to_step_info
 from .._job._tracing import trace_attributes
-from .._model._checks import UINT64_MAX, Group, flag, text, whole, wrong_type
+from .._model._attributes import to_attributes
+from .._model._checks import UINT64_MAX, Group, flag, one_of, several, text, whole, wrong_type
+from .._model._codecs import encode
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, add_history_hint, from_status, too_old
 from .._model._job_names import check_knows_keys, name_job
 from .._model._protocol import VIEW_FULL
+from .._model._read_back import codec_for
 from .._model._specs import Item, make_spec
 from .._model._states import state_number
 from ._interfaces import Caller
+from ._queues import list_queues
 
 KEEP_S = 300.0  # A wait or a cancel keeps the job's record for at least this long.
+UNCHANGED: Any = ...  # None is valid data.
+_WORKFLOW_STATES = ("running", "waiting", "failed")
 
 
 def get_job(
@@ -32,11 +38,12 @@ def get_job(
     parent: int | None,
     step: str | None,
     with_finished: bool,
+    with_log: bool,
 ) -> JobInfo:
     name = name_job(id, queue, dedup_key, parent, step, least=0)
-    finished = flag(with_finished, "with_finished")
+    finished, log = flag(with_finished, "with_finished"), flag(with_log, "with_log")
     try:
-        answer = client.call("Peek", view=VIEW_FULL, with_finished=finished, **name)
+        answer = client.call("Peek", view=VIEW_FULL, with_finished=finished, with_log=log, **name)
     except HoldfastError as error:
         check_knows_keys(name, error)
         add_history_hint(error, finished)
@@ -143,6 +150,35 @@ def list_steps(client: Caller, id: int) -> Iterator[StepInfo]:
     yield from (to_step_info(row, client.codec) for row in rows)
 
 
+def list_workflows(client: Caller, queue: str, state: str | None) -> Iterator[JobInfo]:
+    wanted = 0 if state is None else one_of(state, "state", _WORKFLOW_STATES)
+    if queue := text(queue, "queue"):
+        yield from _workflows_of(client, queue, wanted)
+        return
+    # All queues share one page, so those that did not fit are read by name.
+    page = _call_for_workflows(client, "ListWorkflows", state=wanted, page_size=1000)
+    rest = set(page.incomplete_queues)
+    if page.omits_queues:
+        rest.update(one.name for one in list_queues(client, ""))
+    yield from (to_info(job, client.codec) for job in page.jobs if job.queue not in rest)
+    for name in sorted(rest):
+        try:
+            yield from _workflows_of(client, name, wanted)
+        except HoldfastError as error:
+            if error.reason != "QUEUE_NOT_FOUND":
+                raise
+
+
+def _workflows_of(client: Caller, queue: str, state: int) -> Iterator[JobInfo]:
+    fields = {"queue": queue, "state": state, "page_token": ""}
+    while True:
+        page = _call_for_workflows(client, "ListWorkflows", **fields)
+        yield from (to_info(job, client.codec) for job in page.jobs)
+        if not page.next_page_token:
+            return
+        fields["page_token"] = page.next_page_token
+
+
 def _call_for_workflows(client: Caller, method: str, **fields: Any) -> Any:
     try:
         return client.call(method, **fields)
@@ -159,4 +195,36 @@ def rerun_job(client: Caller, id: int) -> int:
         if error.code == "UNIMPLEMENTED":
             raise too_old("history") from None
         add_history_hint(error)
+        raise
+
+
+def edit_job(
+    client: Caller,
+    queue: object,
+    id: int,
+    *,
+    data: Any,
+    set_attributes: Mapping[str, str] | None,
+    remove_attributes: Iterable[str],
+    priority: int | None,
+    allow_reordering: bool,
+) -> int:
+    removed = several(remove_attributes, "remove_attributes")
+    fields: dict[str, Any] = {
+        "queue": text(queue, "queue"),
+        "job_id": whole(id, "id", 1, UINT64_MAX),
+        "remove_attributes": [text(one, "each of remove_attributes") for one in removed],
+        "allow_reordering": flag(allow_reordering, "allow_reordering"),
+    }
+    if data is not UNCHANGED:
+        fields["body"] = encode(codec_for(queue, client.codec), data)
+    if set_attributes is not None:
+        fields["set_attributes"] = to_attributes(set_attributes, "set_attributes")
+    if priority is not None:
+        fields["priority"] = whole(priority, "priority")
+    try:
+        return int(client.call("EditJob", **fields).job_id)
+    except HoldfastError as error:
+        if error.code == "UNIMPLEMENTED":
+            raise too_old("edits") from None
         raise

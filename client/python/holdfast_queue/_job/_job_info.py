@@ -39,6 +39,7 @@ class JobInfo:
     a job is delayed until wake_at, which is its next timer, or else for 20 years.
     unread_messages: those that it has not received. set_aside: it needs a newer worker.
     pending_until: when a pending job is released, unless it is renewed. Such a job is delayed.
+    log, log_received_at: the last lines of Job.log, from Client.get_job with with_log.
 
     Only a finished job has the other fields.
     outcome: "done", "cancelled", "expired", "dead_letter", "moved", "replaced", or "failed" for a
@@ -90,6 +91,8 @@ class JobInfo:
     unread_messages: int = 0
     set_aside: bool = False
     pending_until: datetime | None = None
+    log: str | None = field(default=None, repr=False)
+    log_received_at: datetime | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -118,6 +121,10 @@ def _end_fields(end: Any, codec: Codec) -> dict[str, Any]:
         "target_queue": end.target_queue or None,
         "successor_id": end.successor_job_id or None,
     }
+
+
+def _log_fields(log: Any) -> dict[str, Any]:
+    return {"log": log.text, "log_received_at": time_of(log, "time")}
 
 
 def to_info(job: Any, codec: Codec) -> JobInfo:
@@ -156,5 +163,6 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         progress=progress_of(job),
         first_started_at=time_of(job, "first_start_time"),
         started_at=time_of(job, "start_time"),
+        **(_log_fields(job.log) if job.HasField("log") else {}),
         **(_end_fields(job.end, codec) if job.HasField("end") else {}),
     )

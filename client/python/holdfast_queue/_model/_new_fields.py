@@ -115,6 +115,12 @@ def _in_kick_jobs_request(m: Any, known: int) -> tuple[str, int] | None:
     return None
 
 
+def _in_peek_request(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 8 and m.with_log:
+        return "with_log", 8
+    return None
+
+
 def _in_list_jobs_request(m: Any, known: int) -> tuple[str, int] | None:
     if m.HasField("filter") and (found := _in_job_filter(m.filter, known)):
         return found
@@ -248,6 +254,7 @@ BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "AddSteps": _in_add_steps_request,
     "SendMessage": _in_send_message_request,
     "KickJobs": _in_kick_jobs_request,
+    "Peek": _in_peek_request,
     "ListJobs": _in_list_jobs_request,
     "PurgeQueue": _in_purge_queue_request,
     "UpdateQueue": _in_update_queue_request,

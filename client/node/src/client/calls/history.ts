@@ -8,6 +8,7 @@ import {
   type Progress,
   toJobInfo,
 } from '../../job/job_info';
+import { toBody } from '../../model/codec';
 import { toDuration } from '../../model/duration';
 import { type HoldfastError, fromStatus, tooOld, withHistoryHint } from '../../model/errors';
 import { type ChildKey, type JobKey, asKey, ifKeyIgnored } from '../../model/job_key';
@@ -18,7 +19,10 @@ import {
   optional,
   toFlag,
   toGroup,
+  toList,
+  toObject,
   toText,
+  toUint32,
   toUint64,
   wholeNumber,
 } from '../../model/values';
@@ -43,12 +47,38 @@ export interface ListJobsOptions {
   suspended?: boolean;
 }
 
+export interface GetJobOptions {
+  /** Finds the record of a finished job, too. */
+  withFinished?: boolean;
+  /**
+   * Also gets `log`, if the job is running and its worker has sent one. That takes up to a second
+   * if a node is down.
+   */
+  withLog?: boolean;
+}
+
+export interface EditJobOptions {
+  /** Replaces the whole body. Null is valid data. */
+  data?: unknown;
+  /** Attributes to add or change. */
+  setAttributes?: Record<string, string>;
+  removeAttributes?: string[];
+  priority?: number;
+  /** Lets the copy go behind the other jobs of an ordered group. */
+  allowReordering?: boolean;
+}
+
 /**
  * A wait or a cancel keeps the job's record for at least this long.
  * @internal
  */
 export const KEEP_MS = 300_000;
-const GET_OPTIONS = new OptionNames<{ withFinished?: boolean }>('getJob', ['withFinished']);
+const GET_OPTIONS = new OptionNames<GetJobOptions>('getJob', ['withFinished', 'withLog']);
+const EDIT_OPTIONS = new OptionNames<EditJobOptions>(
+  'editJob',
+  ['data', 'setAttributes', 'removeAttributes', 'priority', 'allowReordering'],
+  { body: "use 'data'", attributes: "use 'setAttributes' and 'removeAttributes'" },
+);
 /**
  * The filters that bulk tasks also take.
  * @internal
@@ -103,15 +133,16 @@ export function toFilter(options: ListJobsOptions): JobFilter | undefined {
 export async function getJob(
   client: Caller,
   id: number | JobKey | ChildKey,
-  options?: { withFinished?: boolean },
+  options?: GetJobOptions,
 ): Promise<JobInfo> {
   // As a callback of `map`, it gets an index.
-  const { withFinished } = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
+  const set = GET_OPTIONS.read(typeof options === 'object' ? options : undefined);
   const key = asKey(id);
   const request = {
     ...(key ? { key } : { jobId: toUint64(id, 'id') }),
     view: JobView.FULL,
-    withFinished: optional(toFlag, withFinished, 'withFinished'),
+    withFinished: optional(toFlag, set.withFinished, 'withFinished'),
+    withLog: optional(toFlag, set.withLog, 'withLog'),
   };
   const { job = {} } = await client.service.call('peek', request).catch((error: unknown) => {
     throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
@@ -181,4 +212,28 @@ export async function rerunJob(client: Caller, id: number): Promise<number> {
       : withHistoryHint(error);
   });
   return Number(answer.jobId);
+}
+
+/** @internal */
+export async function editJob(
+  client: Caller,
+  queue: string,
+  id: number,
+  options: EditJobOptions,
+): Promise<number> {
+  const { data, ...rest } = toObject(options, 'the options of editJob');
+  const set = EDIT_OPTIONS.readStrictly(rest);
+  const request = {
+    queue: toText(queue, 'queue'),
+    jobId: BigInt(toId(id)),
+    body: data === undefined ? undefined : toBody(data, client.codec),
+    setAttributes: toAttributes(set.setAttributes, 'setAttributes'),
+    removeAttributes: toList(set.removeAttributes ?? [], 'removeAttributes', toText),
+    priority: optional(toUint32, set.priority, 'priority'),
+    allowReordering: optional(toFlag, set.allowReordering, 'allowReordering'),
+  };
+  const response = await client.service.call('editJob', request).catch((error: unknown) => {
+    throw (error as HoldfastError).code === 'UNIMPLEMENTED' ? tooOld('edits') : error;
+  });
+  return Number(response.jobId);
 }

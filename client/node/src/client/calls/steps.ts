@@ -1,8 +1,9 @@
-// The calls for workflows: to read a job's steps, to send it a message, and to finish it in place
-// of a worker.
+// The calls for workflows: to list them, to read a job's steps, to send it a message, and to finish
+// it in place of a worker.
 
+import { WorkflowState } from '../../generated/holdfast/manage/v1/manage';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
-import { type JobOutcome, toOutcome } from '../../job/job_info';
+import { type JobInfo, type JobOutcome, toJobInfo, toOutcome } from '../../job/job_info';
 import { toStepName } from '../../job/workflow/step_names';
 import type { Codec } from '../../model/codec';
 import { fromDuration, fromTimestamp } from '../../model/duration';
@@ -11,9 +12,10 @@ import { type ChildKey, type JobKey, asKey } from '../../model/job_key';
 import { encodeItem } from '../../model/item';
 import { OptionNames } from '../../model/options';
 import { decodeResult, encodeResult } from '../../model/results';
-import { optional, toText, toUint64 } from '../../model/values';
+import { oneOf, optional, toText, toUint64 } from '../../model/values';
 import type { Service } from '../../transport/nodes';
 import type { Caller } from '../caller';
+import { listQueues } from './queues';
 
 /** One row of a job's steps. A call has two: `call`, and later `end`. */
 export interface StepInfo {
@@ -61,6 +63,17 @@ export interface SendOptions {
   orEnqueue?: unknown;
 }
 
+export interface ListWorkflowsOptions {
+  /** A waiting workflow waits for children, a timer, a message or a retry. By default all. */
+  state?: 'running' | 'waiting' | 'failed';
+}
+
+const LIST_OPTIONS = new OptionNames<ListWorkflowsOptions>('listWorkflows', ['state']);
+const STATES = {
+  running: WorkflowState.RUNNING,
+  waiting: WorkflowState.WAITING,
+  failed: WorkflowState.FAILED,
+};
 const SEND_OPTIONS = new OptionNames<SendOptions>('send', ['messageId', 'orEnqueue']);
 const KINDS: Readonly<Partial<Record<StepKind, StepInfo['kind']>>> = {
   [StepKind.VALUE]: 'value',
@@ -115,6 +128,47 @@ export async function readSteps(
     const { steps = [], stepCount = 0, logMicros = 0n } = await service.call('listSteps', request);
     rows.push(...steps);
     if (steps.length === 0 || offset + rows.length >= stepCount) return { rows, logMicros };
+  }
+}
+
+async function* workflowsOf(
+  client: Caller,
+  queue: string,
+  state: WorkflowState | undefined,
+): AsyncGenerator<JobInfo, void, undefined> {
+  let pageToken = '';
+  do {
+    const request = { queue, state, pageToken };
+    const page = await client.service.call('listWorkflows', request).catch(explain);
+    for (const job of page.jobs ?? []) yield toJobInfo(job, client.codec);
+    pageToken = page.nextPageToken ?? '';
+  } while (pageToken !== '');
+}
+
+/** @internal */
+export async function* listWorkflows(
+  client: Caller,
+  queue: string,
+  options?: ListWorkflowsOptions,
+): AsyncGenerator<JobInfo, void, undefined> {
+  const given = LIST_OPTIONS.read(options).state;
+  const state = given === undefined ? undefined : oneOf(given, 'state', STATES);
+  const only = optional(toText, queue, 'queue');
+  if (only) return yield* workflowsOf(client, only, state);
+  // All queues share one page, so those that did not fit are read by name.
+  const request = { state, pageSize: 1_000 };
+  const page = await client.service.call('listWorkflows', request).catch(explain);
+  const rest = new Set(page.incompleteQueues);
+  if (page.omitsQueues) for await (const { name } of listQueues(client, '')) rest.add(name);
+  for (const job of page.jobs ?? []) {
+    if (!rest.has(job.queue ?? '')) yield toJobInfo(job, client.codec);
+  }
+  for (const name of [...rest].sort()) {
+    try {
+      yield* workflowsOf(client, name, state);
+    } catch (error) {
+      if ((error as HoldfastError).reason !== 'QUEUE_NOT_FOUND') throw error;
+    }
   }
 }
 

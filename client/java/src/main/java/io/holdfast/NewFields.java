@@ -22,6 +22,7 @@ import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.KickJobsRequest;
 import io.holdfast.v1.ListGroupsRequest;
 import io.holdfast.v1.ListJobsRequest;
+import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.PurgeQueueRequest;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.ReserveRequest;
@@ -40,55 +41,24 @@ final class NewFields {
 
   /** Returns the level of a field that is set and newer than `known`, or 0. */
   static int levelIn(Message request, int known) {
-    if (request instanceof EnqueueRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof EnqueuePendingRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof ReserveRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof CompleteRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof AddStepsRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof SendMessageRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof KickJobsRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof ListJobsRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof PurgeQueueRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof UpdateQueueRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof ListGroupsRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof UpdateGroupRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof UpdatePushRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof PutSubscriberRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof RotateSubscriberSecretRequest m) {
-      return in(m, known);
-    }
-    if (request instanceof PutScheduleRequest m) {
-      return in(m, known);
-    }
-    return 0;
+    return request instanceof EnqueueRequest m ? in(m, known)
+        : request instanceof EnqueuePendingRequest m ? in(m, known)
+        : request instanceof ReserveRequest m ? in(m, known)
+        : request instanceof CompleteRequest m ? in(m, known)
+        : request instanceof AddStepsRequest m ? in(m, known)
+        : request instanceof SendMessageRequest m ? in(m, known)
+        : request instanceof KickJobsRequest m ? in(m, known)
+        : request instanceof PeekRequest m ? in(m, known)
+        : request instanceof ListJobsRequest m ? in(m, known)
+        : request instanceof PurgeQueueRequest m ? in(m, known)
+        : request instanceof UpdateQueueRequest m ? in(m, known)
+        : request instanceof ListGroupsRequest m ? in(m, known)
+        : request instanceof UpdateGroupRequest m ? in(m, known)
+        : request instanceof UpdatePushRequest m ? in(m, known)
+        : request instanceof PutSubscriberRequest m ? in(m, known)
+        : request instanceof RotateSubscriberSecretRequest m ? in(m, known)
+        : request instanceof PutScheduleRequest m ? in(m, known)
+        : 0;
   }
 
   private static int in(EnqueueRequest m, int known) {
@@ -223,6 +193,13 @@ final class NewFields {
 
   private static int in(KickJobsRequest m, int known) {
     if (known < 8 && m.getStepsCount() > 0) {
+      return 8;
+    }
+    return 0;
+  }
+
+  private static int in(PeekRequest m, int known) {
+    if (known < 8 && m.getWithLog()) {
       return 8;
     }
     return 0;
