@@ -133,14 +133,15 @@ func (j *RawJob) takeFailure() (failure error) {
 	return failure
 }
 
-// Log writes a line to the client's logger at the info level, with the job's id and queue. If the
-// attempt fails, its last 4 KiB of lines and its last progress follow the stack in the job's
-// failure record.
+// Log writes a line to the client's logger at the info level, with the job's id and queue. While
+// the job runs, the server gets the last 4 KiB of lines about every two seconds, for the console.
+// If the attempt fails, they and its last progress follow the stack in the job's failure record.
 func (j *RawJob) Log(text string) {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	j.client.log().Info(text, "queue", j.Queue, "job", j.ID, "attempt", j.Attempt)
 	if j.tail != nil {
 		j.tail.add(text)
+		j.lease.followLog(j.tail)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 const (
 	progressInterval = time.Second
+	logInterval      = 2 * time.Second
 	settleRetry      = 200 * time.Millisecond
 )
 
@@ -21,7 +22,7 @@ type leaseKey struct{ job, token uint64 }
 func keyOf(l *pb.Lease) leaseKey { return leaseKey{l.GetJobId(), l.GetToken()} }
 
 // lease renews a job's lease whenever a third of it has passed, or sooner in a slow cluster, and
-// sends the job's progress. It is safe for concurrent use.
+// sends the job's progress and log. It is safe for concurrent use.
 type lease struct {
 	job     *pb.Job
 	settler *settler
@@ -37,6 +38,7 @@ type lease struct {
 	ended     bool
 	progress  *pb.JobProgress // The latest report, until it is sent.
 	reporting bool
+	stopLog   context.CancelFunc // Nil until the handler logs.
 }
 
 func keepLease(s *settler, job *pb.Job, cancel context.CancelCauseFunc) *lease {
@@ -127,6 +129,9 @@ func (l *lease) end() {
 	defer l.mu.Unlock()
 	l.ended = true
 	l.timer.Stop()
+	if l.stopLog != nil {
+		l.stopLog()
+	}
 }
 
 func (l *lease) report(progress *pb.JobProgress) {
@@ -159,4 +164,27 @@ func (l *lease) sendProgress(unsent *pb.JobProgress) {
 		l.requestCancel()
 	}
 	time.AfterFunc(progressInterval, func() { l.sendProgress(progress) })
+}
+
+// followLog sends the tail whenever it has changed, until the lease ends.
+func (l *lease) followLog(tail *logTail) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stopLog == nil && !l.ended {
+		ctx, cancel := context.WithCancel(context.Background())
+		l.stopLog = cancel
+		go l.sendLogs(ctx, tail)
+	}
+}
+
+func (l *lease) sendLogs(ctx context.Context, tail *logTail) {
+	for sent := ""; sleep(ctx, logInterval); {
+		if tail.lines() == sent || !l.settler.awaitLogTurn(ctx) {
+			continue
+		}
+		// The renewals deal with a lost lease.
+		if lines := tail.lines(); l.settler.sendLog(l.job, lines) == nil {
+			sent = lines
+		}
+	}
 }

@@ -17,8 +17,8 @@ const (
 	tailProgressBytesMax = 200
 )
 
-// logTail keeps the end of an attempt's log and its last progress, for the report of a failure. It
-// is safe for concurrent use.
+// logTail keeps the end of an attempt's log and its last progress, for touches and for the
+// report of a failure. It is safe for concurrent use.
 type logTail struct {
 	progress atomic.Pointer[pb.JobProgress]
 
@@ -43,6 +43,20 @@ func (t *logTail) add(line string) {
 	t.text, t.used = line, true
 }
 
+// lines returns the log, after a mark if its start was dropped.
+func (t *logTail) lines() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.linesLocked()
+}
+
+func (t *logTail) linesLocked() string {
+	if t.dropped {
+		return "...\n" + t.text
+	}
+	return t.text
+}
+
 // appendTo cuts the stack so that the tail fits after it. Without a log, it changes nothing.
 func (t *logTail) appendTo(stack string) string {
 	t.mu.Lock()
@@ -54,10 +68,8 @@ func (t *logTail) appendTo(stack string) string {
 	if text := describeProgress(t.progress.Load()); text != "" {
 		progress = "Last progress: " + text
 	}
-	if t.dropped {
-		log = "Log:\n...\n" + t.text
-	} else if t.text != "" {
-		log = "Log:\n" + t.text
+	if lines := t.linesLocked(); lines != "" {
+		log = "Log:\n" + lines
 	}
 	const gap = "\n\n"
 	tail := joinParts(progress, "\n", log)

@@ -90,3 +90,37 @@ func TestFailureRecordEndsWithTheLog(t *testing.T) {
 		},
 	})
 }
+
+func TestLogOfARunningJobIsSentWhenItHasChanged(t *testing.T) {
+	f := start(t)
+	ids := []uint64{f.add(1), f.add(2)}
+	proceed, end := make(chan struct{}), make(chan struct{})
+	defer close(end)
+	f.work(holdfast.WorkerOptions{Concurrency: 2}, func(_ context.Context, job *intJob) error {
+		job.Progress(0.4, "resizing")
+		job.Log("one")
+		if job.Data == 2 {
+			select {
+			case <-proceed:
+				job.Log("two")
+			case <-end:
+			}
+		}
+		<-end
+		return nil
+	})
+	awaitLog := func(id uint64, text string) (job *pb.Job) {
+		request := &pb.PeekRequest{Target: &pb.PeekRequest_JobId{JobId: id}, WithLog: true}
+		f.await(func() bool {
+			job = must(f.hf.API().Peek(t.Context(), request)).Job
+			return job.GetLog().GetText() == text && job.Progress != nil
+		})
+		return job
+	}
+	quiet, first := awaitLog(ids[0], "one"), awaitLog(ids[1], "one")
+	close(proceed)
+	second := awaitLog(ids[1], "one\ntwo")
+	equal(t, second.Progress.Text, "resizing")
+	equal(t, second.Log.Time.AsTime().Sub(first.Log.Time.AsTime()) > time.Second, true)
+	equal(t, awaitLog(ids[0], "one").Log.Time.AsTime(), quiet.Log.Time.AsTime())
+}

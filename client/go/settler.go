@@ -19,6 +19,8 @@ const (
 	settlePatience = time.Minute
 	// A node gets this share of a lease to answer, so that there is time to try the others.
 	triesPerLease = 6
+	// Between any two logs of a worker's jobs, because each costs the server a logged command.
+	logPause = 20 * time.Millisecond
 )
 
 // settler sends outcomes and renewals. Concurrent deletes for one queue share a call, and so do
@@ -28,6 +30,7 @@ type settler struct {
 	worker  string
 	deletes share.Calls[doneJob, leaseAnswer]
 	touches share.Calls[*pb.Job, leaseAnswer]
+	logTurn chan struct{} // Full during a logPause.
 }
 
 type doneJob struct {
@@ -45,10 +48,10 @@ type leaseAnswer struct {
 type leaseResponse interface{ GetResults() []*pb.LeaseResult }
 
 func newSettler(c *cluster, worker string) *settler {
-	s := &settler{cluster: c, worker: worker}
+	s := &settler{cluster: c, worker: worker, logTurn: make(chan struct{}, 1)}
 	s.deletes.Send = s.sendDeletes
 	s.touches.Send = func(ctx context.Context, _ string, jobs []*pb.Job) []leaseAnswer {
-		return s.sendTouch(ctx, nil, jobs...)
+		return s.sendTouch(ctx, &pb.TouchRequest{}, jobs...)
 	}
 	return s
 }
@@ -60,7 +63,22 @@ func (s *settler) touch(job *pb.Job) leaseAnswer {
 }
 
 func (s *settler) report(job *pb.Job, progress *pb.JobProgress) leaseAnswer {
-	return s.sendTouch(context.Background(), progress, job)[0]
+	return s.sendTouch(context.Background(), &pb.TouchRequest{Progress: progress}, job)[0]
+}
+
+// awaitLogTurn serves its callers in order. It returns false if ctx ends first.
+func (s *settler) awaitLogTurn(ctx context.Context) bool {
+	select {
+	case s.logTurn <- struct{}{}:
+		time.AfterFunc(logPause, func() { <-s.logTurn })
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (s *settler) sendLog(job *pb.Job, lines string) error {
+	return s.sendTouch(context.Background(), &pb.TouchRequest{Log: lines}, job)[0].err
 }
 
 // complete ends a job whose handler has succeeded. If its follow-ups are refused, or find no room
@@ -157,11 +175,11 @@ func (s *settler) sendDeletes(_ context.Context, _ string, done []doneJob) []lea
 }
 
 func (s *settler) sendTouch(
-	ctx context.Context, progress *pb.JobProgress, jobs ...*pb.Job,
+	ctx context.Context, request *pb.TouchRequest, jobs ...*pb.Job,
 ) []leaseAnswer {
 	ctx, cancel := context.WithTimeout(ctx, triesPerLease*patienceFor(jobs))
 	defer cancel()
-	request := &pb.TouchRequest{Leases: leasesOf(jobs...), Progress: progress}
+	request.Leases = leasesOf(jobs...)
 	return s.send(ctx, pb.Holdfast_Touch_FullMethodName, request, &pb.TouchResponse{}, jobs)
 }
 
@@ -190,8 +208,8 @@ func (s *settler) send(
 ) []leaseAnswer {
 	call := &call{method: method, request: request, response: response, attempt: patienceFor(jobs)}
 	call.endsAtLimit = needsRoom(request)
-	// A short lease leaves no time to start over at each slow node. Progress must stay in order.
-	if touch, ok := request.(*pb.TouchRequest); ok && touch.Progress == nil {
+	// A short lease leaves no time to start over at each slow node. Reports must stay in order.
+	if touch, ok := request.(*pb.TouchRequest); ok && touch.Progress == nil && touch.Log == "" {
 		call.responses = make(chan proto.Message, 1)
 	}
 	err := s.cluster.invoke(ctx, call)

@@ -69,6 +69,14 @@ class FailureRecords(unittest.TestCase):
         self.assertEqual((plain["type"], plain["message"], plain["stack"]), ("exit code 3", "", ""))
         self.assertRegex(plain["worker"], r":\d+$")
 
+    def test_work_shows_the_errors_of_a_running_command(self) -> None:
+        # The command ends when it has read its own line from the node.
+        script = ('echo waiting >&2; until "$0" --endpoint "$HOLDFAST_JOB_ENDPOINT" jobs log '
+                  '"$HOLDFAST_JOB_ID" 2>/dev/null | grep -qx waiting; do sleep 0.2; done')
+        done = self.node.cli("work", "q", "--max-jobs", 1, "--record-stderr",
+                             "--job-timeout", "20s", "--", "sh", "-c", script, HOLDFAST)
+        self.assertIn("1 done", done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,6 +1,7 @@
 // The log lines and the progress of one attempt, and how they appear in its failure record.
 //
-// The renewal thread keeps a copy, because it fails the jobs of a blocked event loop.
+// The renewal thread keeps a copy, because it sends the log, and fails the jobs of a blocked
+// event loop.
 
 import { FAILURE_STACK_BYTES_MAX } from '../model/limits';
 import type { Relayed, Reported } from './progress';
@@ -20,12 +21,17 @@ function progressPart({ fraction, text }: Reported): string {
   return words && `Last progress: ${words}`;
 }
 
-function logPart(log: string): string {
+/** The last bytes of a log, after a mark if there were more. */
+export function tailOf(log: string): string {
   const bytes = Buffer.from(log);
   let begin = Math.max(0, bytes.length - LOG_BYTES_MAX);
   // The further bytes of a character have the form 10xxxxxx.
   while ((bytes[begin] ?? 0) >> 6 === 2) begin += 1;
-  return log && `Log:\n${begin > 0 ? '...\n' : ''}${bytes.toString('utf8', begin)}`;
+  return (begin > 0 ? '...\n' : '') + bytes.toString('utf8', begin);
+}
+
+function logPart(log: string): string {
+  return log && `Log:\n${tailOf(log)}`;
 }
 
 export class AttemptNotes {
@@ -37,7 +43,7 @@ export class AttemptNotes {
     if ('progress' in message) this.progress = message.progress;
     if (!('log' in message)) return;
     const log = this.log === undefined ? message.log : `${this.log}\n${message.log}`;
-    // A character has at least one byte, so `logPart` still sees that text was dropped.
+    // A character has at least one byte, so `tailOf` still sees that text was dropped.
     this.log = log.length > 2 * LOG_BYTES_MAX ? log.slice(-LOG_BYTES_MAX - 1) : log;
   }
 

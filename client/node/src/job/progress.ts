@@ -23,7 +23,7 @@ export interface Reporter {
    * not cut it short.
    */
   extend(leaseMs: number): Promise<unknown> | undefined;
-  /** For another thread or process that may have to report the job's failure. */
+  /** For another thread or process, which sends the log and may have to report a failure. */
   log?(line: string): void;
 }
 
@@ -87,13 +87,18 @@ export class Pacer implements Reporter {
     return this.sending;
   }
 
+  /** The length that a touch must ask for. Undefined: the job's own is enough. */
+  neededLeaseMs(): number | undefined {
+    const leftMs = Math.floor(this.extendedUntil - performance.now());
+    return leftMs > this.leaseMs ? leftMs : undefined;
+  }
+
   private async run(): Promise<void> {
     this.busy = true;
     for (let failures = 0; this.pending !== undefined;) {
       const progress = this.pending;
-      const leftMs = Math.floor(this.extendedUntil - performance.now());
       const interval = pause(INTERVAL_MS, { ref: false });
-      this.sending = this.send(progress, leftMs > this.leaseMs ? leftMs : undefined);
+      this.sending = this.send(progress, this.neededLeaseMs());
       failures = (await this.sending) ? 0 : failures + 1;
       if (this.pending === progress && failures % FAILURES_MAX === 0) this.pending = undefined;
       await interval;

@@ -1,8 +1,10 @@
 // job.log: where its lines go, and what a failure record keeps of them.
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { Bury, Client, Worker } from '../../dist/index.mjs';
+import { isLogDue, noteUnsentLog, sendLogs } from '../../dist/modules/job/renewal/live_logs.js';
 import { all, startCluster, until } from '../support/cluster.mjs';
 
 let cluster;
@@ -125,4 +127,68 @@ test('jobs that fail together each keep their whole log', async () => {
   assert.equal(jobs.length, 100);
   for (const job of jobs)
     assert.equal(job.failureRecords[0].stack, `Error: x\n\nLog:\n${line(job)}`);
+});
+
+const peek = (id) => hf.getJob(id, { withLog: true });
+
+test('the log of a running job can be read, beside its progress and its longer lease', async () => {
+  const id = await hf.enqueue('running', 0, { lease: '1h' });
+  const seen = [];
+  const worker = new Worker(hf, 'running', async (job) => {
+    job.progress(0.4, 'resizing');
+    await until(async () => (await peek(id)).progress);
+    await hf.touch(job, '9h');
+    for (const log of ['one', 'one\ntwo']) {
+      job.log(log.slice(-3));
+      await until(async () => (await peek(id)).log === log);
+    }
+    seen.push(await peek(id), await hf.getJob(id));
+  });
+  await until(() => seen.length > 0).finally(() => worker.close());
+  const [{ progress, logReceivedAt, leaseExpiresAt, createdAt }, plain] = seen;
+  assert.deepEqual([progress.fraction, progress.text], [0.4, 'resizing']);
+  assert.ok(logReceivedAt - createdAt >= 2_000);
+  assert.ok(leaseExpiresAt - createdAt > 8 * 3_600_000);
+  assert.equal(plain.log, undefined);
+});
+
+test('the log arrives while its handler blocks the event loop', async () => {
+  const id = await hf.enqueue('blocking');
+  const reader = `
+    import { Client } from '${new URL('../../dist/index.mjs', import.meta.url)}';
+    const hf = new Client(${JSON.stringify(cluster.endpoints)});
+    let log;
+    while (!(log = (await hf.getJob(${id}, { withLog: true })).log))
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    console.log(log);
+    await hf.close();`;
+  let read;
+  const worker = new Worker(hf, 'blocking', (job) => {
+    job.log('computing');
+    read = spawnSync(process.execPath, ['--input-type=module', '-e', reader], { timeout: 60_000 });
+  });
+  await until(() => read, 120_000).finally(() => worker.close());
+  assert.equal(String(read.stdout), 'computing\n');
+});
+
+test('logs wait two seconds, and a tick sends the five that have waited longest', async () => {
+  const leases = [9, 8, 7, 6, 5, 4, 3].map((id) => ({ id }));
+  for (const lease of leases) noteUnsentLog(lease, BigInt(lease.id));
+  noteUnsentLog(leases.at(-1), 1_000_000n);
+  const sent = [];
+  const tick = async (time) => {
+    const due = leases.filter((lease) => isLogDue(lease, time));
+    sendLogs(
+      due,
+      () => time,
+      async ({ id }) => (sent.push(id), id !== 4),
+    );
+    await Promise.resolve();
+    return sent.splice(0);
+  };
+  assert.deepEqual(await tick(2_000_000n), []);
+  assert.deepEqual(await tick(3_000_000n), [3, 4, 5, 6, 7]);
+  assert.deepEqual(await tick(4_000_000n), [8, 9]);
+  // Only the log whose call has failed is sent again.
+  assert.deepEqual(await tick(9_000_000n), [4]);
 });

@@ -79,6 +79,7 @@ class Job(Generic[J]):
     _data_type: Any = Any  # as its handler declares
     _is_typed = False  # Its handler has such a type, or a TypedQueue.
     _log: LogTail | None = None
+    _on_unsent_log: Callable[[Job], None] | None = None  # in a worker
     _forward_log: Callable[[Job, bytes], object] | None = None  # from a child process
     _progress: Reported | None = None
     _keeps_record = False
@@ -459,9 +460,10 @@ class Job(Generic[J]):
     def log(self, text: object) -> None:
         """Writes a line to the logger `holdfast_queue` at the level INFO. Thread-safe.
 
-        The record has the attributes job_id and queue. If this attempt fails, its last 4 KiB of
-        lines and its last progress follow the traceback in the job's failure record. Otherwise the
-        server never gets them.
+        The record has the attributes job_id and queue. While the job runs in a Worker, the server
+        gets the last 4 KiB of lines about every two seconds, for Client.get_job and the console.
+        If this attempt fails, they and its last progress follow the traceback in the job's failure
+        record.
         """
         plain = text.decode(errors="backslashreplace") if isinstance(text, bytes) else text
         line = message_of(plain).encode(errors="backslashreplace")
@@ -472,8 +474,11 @@ class Job(Generic[J]):
         _logger.info("%r: %s", self, line.decode(), extra=facts, stacklevel=2)
 
     def _keep_line(self, line: bytes) -> None:
-        if not self._ended:
-            (self._log or vars(self).setdefault("_log", LogTail())).add(line)
+        if self._ended:
+            return
+        tail = self._log or vars(self).setdefault("_log", LogTail())
+        if tail.add(line) and self._on_unsent_log is not None:
+            self._on_unsent_log(self)
 
     def fail(self, error: BaseException | str) -> None:
         """In a handler for many jobs: fails this job when the call ends, and leaves the others.

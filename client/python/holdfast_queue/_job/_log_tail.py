@@ -24,20 +24,34 @@ class LogTail:
         self._lock = threading.RLock()  # A signal handler may log, too.
         self._bytes = bytearray()  # Each line follows a line break, which does not count.
         self._dropped = False
+        self._is_taken = True
 
-    def add(self, line: bytes) -> None:
-        """line: UTF-8. If it is longer than the limit, it may begin inside a character."""
+    def add(self, line: bytes) -> bool:
+        """Returns whether it is the first line, or the first since take().
+
+        line: UTF-8. If it is longer than the limit, it may begin inside a character.
+        """
         with self._lock:
             self._bytes += b"\n" + line
             self._dropped |= len(self._bytes) > LOG_BYTES_MAX + 1
             del self._bytes[: -LOG_BYTES_MAX - 1]
+            was_taken, self._is_taken = self._is_taken, False
+            return was_taken
+
+    def take(self) -> str:
+        """The lines, for a touch. They stay for the report of a failure."""
+        with self._lock:
+            self._is_taken = True
+            return self._lines()
+
+    def _lines(self) -> str:
+        with self._lock:
+            return "...\n" * self._dropped + self._bytes[1:].decode(errors="ignore")
 
     def after(self, stack: str, progress: Reported | None) -> str:
         """The stack, the progress and the log. A traceback says most at its end, so that stays."""
-        with self._lock:
-            lines = "...\n" * self._dropped + self._bytes[1:].decode(errors="ignore")
         last = "" if progress is None else _describe(progress)
-        tail = (f"Last progress: {last}\n" if last else "") + f"Log:\n{lines}"
+        tail = (f"Last progress: {last}\n" if last else "") + f"Log:\n{self._lines()}"
         room = FAILURE_STACK_BYTES_MAX - len(f"\n\n{tail}".encode())
         stack = stack.rstrip("\n").encode()[-room:].decode(errors="ignore")
         return f"{stack}\n\n{tail}" if stack else tail

@@ -8,7 +8,7 @@ import time
 from collections import deque
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Callable, NamedTuple
+from typing import TYPE_CHECKING, Any, Callable, Generic, NamedTuple, TypeVar
 
 from .._model._checks import wrong_type
 from .._model._durations import time_of, to_proto
@@ -24,6 +24,8 @@ _ROUNDING = 1e-6  # Sums such as ten times 0.1 miss their goal by less.
 _SENDERS_MAX = 16
 _FAILURES_MAX = 20
 _CALL_S = 6.0
+
+_Report = TypeVar("_Report")
 
 
 @dataclass(frozen=True)
@@ -66,13 +68,21 @@ def to_reported(fraction: Any, text: object) -> Reported:
 
 
 def touch_with_progress(calls: Calls, job: Job, progress: Reported) -> bool:
+    return _touch_with(calls, job, progress=progress._asdict())
+
+
+def touch_with_log(calls: Calls, job: Job, log: str) -> bool:
+    return _touch_with(calls, job, log=log)
+
+
+def _touch_with(calls: Calls, job: Job, **fields: Any) -> bool:
     """Returns False if a repeat may help. Keeps a lease that Client.touch has made longer."""
     with job._touching:
         left = job._extended_until - time.monotonic()
         request = messages.TouchRequest(
             leases=[{"job_id": job.key[0], "token": job.key[1]}],
             lease=to_proto(left) if left > job._lease else None,
-            progress=progress._asdict(),
+            **fields,
         )
         try:
             (result,) = calls.call("Touch", request, calls.patience(_CALL_S)).results
@@ -81,24 +91,24 @@ def touch_with_progress(calls: Calls, job: Job, progress: Reported) -> bool:
     return not (result.HasField("error") and from_status(result.error).retryable)
 
 
-class Pacer:
-    """Sends the latest progress of each job, with a pause between two of one job.
+class Pacer(Generic[_Report]):
+    """Sends the latest progress or log of each job, with a pause between two of one job.
 
     Thread-safe. Its threads are daemons and end when there is nothing to do.
     """
 
-    def __init__(self, send: Callable[[Job, Reported], bool], interval: float = 1.0) -> None:
+    def __init__(self, send: Callable[[Job, _Report], bool], interval: float = 1.0) -> None:
         """send: returns False if a repeat may help."""
         self._send = send
         self._interval = interval
         self._changed = threading.Condition()
         # A job is here from a report until an interval has passed without a further one.
-        self._pending: dict[Job, Reported | None] = {}
+        self._pending: dict[Job, _Report | None] = {}
         self._turns: deque[tuple[float, Job, int]] = deque()  # by time, with failures in a row
         self._senders = 0
         self._idle = 0
 
-    def report(self, job: Job, progress: Reported) -> None:
+    def report(self, job: Job, progress: _Report) -> None:
         """Does not block."""
         with self._changed:
             is_new = job not in self._pending
@@ -124,7 +134,7 @@ class Pacer:
                     self._pending[job] = progress
                 self._turns.append((time.monotonic() + self._interval, job, failures))
 
-    def _take(self) -> tuple[Job, Reported, int] | None:
+    def _take(self) -> tuple[Job, _Report, int] | None:
         with self._changed:
             while self._turns:
                 wait = self._turns[0][0] - time.monotonic()

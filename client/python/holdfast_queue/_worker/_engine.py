@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import logging
 import threading
 import time
@@ -31,6 +32,7 @@ from .._job._outcomes import (
     Verdict,
     verdict_of,
 )
+from .._job._progress import touch_with_log
 from .._job._remains import original_of, summary_of
 from .._job._results import warn_if_lost
 from .._model._durations import describe, to_proto
@@ -42,6 +44,7 @@ from ._feed import Feed, Feeds
 from ._handlers import Handlers
 from ._job_list import jobs_of
 from ._leases import Leases
+from ._live_logs import LiveLogs
 from ._options import OUTCOMES, Options, WorkerStatus
 from ._processes import Processes
 from ._runner import Runner
@@ -103,6 +106,7 @@ class Engine:
         self._codec = client.codec
         self._warnings = client._warnings
         self._report_progress = client._report_progress
+        self._on_unsent_log = LiveLogs(functools.partial(touch_with_log, client._calls)).add
         self._handlers = handlers
         self._options = options
         self._lock = threading.RLock()
@@ -231,6 +235,7 @@ class Engine:
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
             job._store = self._steps
+            job._on_unsent_log = self._on_unsent_log
             with self._lock:
                 self._leases.add(job, message)
                 late = self._closed is not None or self.slots == 0

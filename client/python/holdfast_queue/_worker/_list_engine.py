@@ -151,6 +151,7 @@ class ListEngine(Engine):
         for message in jobs:
             job = from_message(message, self._codec, self._report_progress)
             job._losses = message.losses
+            job._on_unsent_log = self._on_unsent_log
             if message.HasField("expire_time"):
                 ttl_left = from_proto(message.expire_time) - granted_at(message)
                 job._expires_at = time.monotonic() + ttl_left

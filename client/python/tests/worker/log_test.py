@@ -1,18 +1,21 @@
-"""job.log, and its place in failure records: log_test.py HOLDFAST"""
+"""job.log, while its job runs and in failure records: log_test.py HOLDFAST"""
 
+import asyncio
 import contextlib
 import os
 import signal
 import threading
 import time
 import unittest
+import weakref
 from typing import Any
 
-from node_case import NodeTest, main, wait_until
+from node_case import PATIENCE_S, NodeTest, main, wait_until
 
-from holdfast_queue import Bury, Job
+from holdfast_queue import Bury, FakeHoldfast, Job, Worker
 from holdfast_queue._job._failures import to_report
 from holdfast_queue._job._outcomes import Verdict
+from holdfast_queue._worker._live_logs import LiveLogs
 from holdfast_queue._worker._settler import _by_request, _Finished
 
 
@@ -174,6 +177,108 @@ class RecordTest(NodeTest):
             job.log("by hand")
             end(job, error="no")
             self.assertEqual(self.failure(job.id).stack, "Log:\nby hand")
+
+
+class PaceTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sent: list[tuple[float, int, str]] = []
+        self.logs = LiveLogs(self.send)
+
+    def send(self, job: Job, text: str) -> bool:
+        self.sent.append((time.monotonic(), job.id, text))
+        return True
+
+    def logging_job(self, id: int) -> Job:
+        job = Job(id, "mail", b"")
+        job._on_unsent_log = self.logs.add
+        job.log("a")
+        return job
+
+    def test_a_log_waits_two_seconds_and_is_sent_again_only_with_a_new_line(self) -> None:
+        begin, quiet, job = time.monotonic(), self.logging_job(1), self.logging_job(2)
+        wait_until(lambda: job.log("b") or len(self.sent) >= 3)
+        self.assertEqual([text for _, id, text in self.sent if id == quiet.id], ["a"])
+        first, second, *_ = (at for at, id, _ in self.sent if id == job.id)
+        self.assertGreaterEqual(min(first - begin, second - first), 2)
+
+    def test_an_ended_job_sends_nothing_and_is_freed(self) -> None:
+        freed, ended = weakref.ref(self.logging_job(1)), Job(2, "mail", b"")
+        ended.log("a")
+        ended._ended = True
+        self.logs.add(ended)
+        last = self.logging_job(3)
+        wait_until(lambda: self.sent and freed() is None)
+        self.assertEqual([id for _, id, _ in self.sent], [last.id])
+
+    def test_all_jobs_share_fifty_logs_a_second(self) -> None:
+        begin, jobs = time.monotonic(), [self.logging_job(id) for id in range(51)]
+        wait_until(lambda: len(self.sent) == len(jobs))
+        self.assertGreaterEqual(time.monotonic() - begin, 3)
+
+    def test_a_handler_can_log_in_the_fake(self) -> None:
+        fake = FakeHoldfast()
+        worker = Worker(fake)
+        worker.job("mail")(lambda job: job.log("a"))
+        fake.enqueue("mail", 0)
+        fake.drain(worker)
+        self.assertEqual(fake.jobs("mail"), [])
+
+
+class RunningTest(NodeTest):
+    def await_log(self, job_id: int, text: str) -> Any:
+        wait_until(lambda: self.hf.get_job(job_id, with_log=True).log == text, f"the log {text!r}")
+        return self.hf.get_job(job_id, with_log=True)
+
+    def test_the_log_of_a_blocked_handler_can_be_read(self) -> None:
+        def block(job: Job) -> None:
+            job.progress(0.4, "resizing")
+            job.log("one")
+            wait_until((self.folder / f"{job.id}.next").exists)
+            job.log("two")
+            wait_until((self.folder / f"{job.id}.end").exists)
+
+        async def block_the_loop(job: Job) -> None:
+            await asyncio.sleep(0)
+            block(job)
+
+        for handler, processes in ((block, False), (block, True), (block_the_loop, False)):
+            job_id = self.hf.enqueue(self.queue, 0)
+            with contextlib.closing(self.work(handler, processes=processes)):
+                self.await_log(job_id, "one")
+                (self.folder / f"{job_id}.next").touch()
+                job = self.await_log(job_id, "one\ntwo")
+                self.assertEqual((job.progress.fraction, job.progress.text), (0.4, "resizing"))
+                self.assertIsNotNone(job.log_received_at)
+                self.assertIsNone(self.hf.get_job(job_id).log)
+                (self.folder / f"{job_id}.end").touch()
+
+    def test_each_job_of_a_list_has_its_own_log(self) -> None:
+        ids = self.hf.enqueue_many(self.queue, range(2))
+        worker, seen = self.worker(), threading.Event()
+
+        @worker.jobs(self.queue, max_jobs=2, max_wait="1h")
+        def handle(jobs: list[Job]) -> None:
+            for job in jobs:
+                job.log(job.id)
+            seen.wait(PATIENCE_S)
+
+        with worker:
+            for one in ids:
+                self.await_log(one, str(one))
+            seen.set()
+
+    def test_a_log_does_not_shorten_a_longer_lease(self) -> None:
+        job_id, seen = self.hf.enqueue(self.queue, 0, lease="1h"), threading.Event()
+
+        def handle(job: Job) -> None:
+            self.hf.touch(job, "9h")
+            job.log("one")
+            seen.wait(PATIENCE_S)
+
+        with contextlib.closing(self.work(handle)):
+            job = self.await_log(job_id, "one")
+            seen.set()
+        self.assertGreater((job.lease_expires_at - job.created_at).total_seconds(), 8 * 3600)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@
 // of their own, and any node takes them.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { AttemptNotes } from '../attempt_notes';
+import { AttemptNotes, tailOf } from '../attempt_notes';
 import {
   FIRST_SLOT,
   HEARTBEAT,
@@ -19,6 +19,7 @@ import {
   clockOf,
   micros,
 } from './lease_table';
+import { type Logging, isLogDue, noteUnsentLog, sendLogs } from './live_logs';
 import { Pacer, type Relayed, type Reported, deliver } from '../progress';
 import { PendingRenewals } from './pending_renewals';
 import { RenewalCalls } from './renewal_calls';
@@ -26,6 +27,7 @@ import type { LeaseNews, LeaseNotice, ThreadData, ThreadUpdate } from './renewal
 import {
   CANCEL_REQUESTED,
   codesOf,
+  logRequest,
   progressRequest,
   releaseRequest,
   touchRequest,
@@ -33,7 +35,7 @@ import {
 import { StuckReport, log } from './stuck_report';
 import { clearTimeout, setInterval, setTimeout } from '../../model/real_time';
 
-interface Known {
+interface Known extends Logging {
   slot: number;
   stamp: bigint;
   jobId: bigint;
@@ -128,7 +130,7 @@ function renew(leases: Known[]): void {
 }
 
 /** Resolves with false if a repeat may help. */
-function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promise<boolean> {
+function sendReport(lease: Known, request: Buffer): Promise<boolean> {
   if (look(lease.slot) !== lease) return Promise.resolve(true);
   const mine = at;
   return new Promise((resolve) => {
@@ -139,14 +141,24 @@ function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promi
       const code = response ? (codesOf(response)[0] ?? 2n) : 2n;
       resolve([0n, CANCEL_REQUESTED, NOT_FOUND, FAILED_PRECONDITION].includes(code));
     }
-    calls.call(mine, 'Touch', progressRequest(lease, progress, leaseMs), done);
+    calls.call(mine, 'Touch', request, done);
   });
+}
+
+function sendProgress(lease: Known, progress: Reported, leaseMs?: number): Promise<boolean> {
+  return sendReport(lease, progressRequest(lease, progress, leaseMs));
+}
+
+function sendLog(lease: Known): Promise<boolean> {
+  const text = tailOf(lease.notes?.log ?? '');
+  return sendReport(lease, logRequest(lease, text, lease.pacer?.neededLeaseMs()));
 }
 
 function relay({ slot, stamp }: HeldLease, relayed: Relayed): void {
   const lease = look(slot);
   if (lease?.stamp !== stamp) return;
   (lease.notes ??= new AttemptNotes()).add(relayed);
+  if ('log' in relayed && lease.notes.log) noteUnsentLog(lease, now());
   lease.pacer ??= new Pacer(Number(lease.length / 1_000n), sendProgress.bind(null, lease));
   deliver(relayed, lease.pacer);
 }
@@ -228,16 +240,19 @@ function tick(): void {
     }
   }
   const soon: Known[] = [];
+  const logs: Known[] = [];
   let due = false;
   for (let slot = 0; slot < used; ++slot) {
     const lease = look(slot);
     if (lease === undefined) continue;
     if (time - heartbeat > SILENT_MICROS && takeOver(lease, time, heartbeat)) continue;
     if (lease.ends <= time) tell(lease, 'overdue');
+    if (isLogDue(lease, time)) logs.push(lease);
     due ||= lease.due <= time;
     // One call for all, if one is due.
     if (lease.due <= time + lease.length / 10n) soon.push(lease);
   }
+  sendLogs(logs, now, sendLog);
   if (!due) return;
   for (let i = 0; i < soon.length; i += LEASES_PER_CALL) renew(soon.slice(i, i + LEASES_PER_CALL));
 }

@@ -46,6 +46,11 @@ export function settlePendingRequest(jobs: readonly WireLease[], action: number)
   return grpcMessage([...leaseFields(jobs), 16, action]);
 }
 
+function leaseLength(leaseMs: number): number[] {
+  const ms = BigInt(leaseMs);
+  return nested(2, [8, ...varint(ms / 1_000n), 16, ...varint((ms % 1_000n) * 1_000_000n)]);
+}
+
 /** `leaseMs`: whole milliseconds; by default the job's own. */
 export function progressRequest(
   lease: WireLease,
@@ -55,9 +60,12 @@ export function progressRequest(
   const double = Buffer.alloc(8);
   double.writeDoubleLE(fraction ?? 0);
   const progress = [...(fraction === undefined ? [] : [9, ...double]), ...nested(2, text)];
-  const ms = BigInt(leaseMs);
-  const length = [8, ...varint(ms / 1_000n), 16, ...varint((ms % 1_000n) * 1_000_000n)];
-  return grpcMessage([...leaseFields([lease]), ...nested(2, length), ...nested(3, progress)]);
+  return grpcMessage([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(3, progress)]);
+}
+
+/** `leaseMs`: as for progress. */
+export function logRequest(lease: WireLease, log: string, leaseMs = 0): Buffer {
+  return grpcMessage([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(5, log)]);
 }
 
 /** Without a failure, the jobs are given back unharmed. */

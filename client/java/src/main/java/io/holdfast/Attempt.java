@@ -107,8 +107,8 @@ final class Attempt {
   /** Starts over with a new object, because an abandoned handler may still use the old one. */
   void repeatAlone() {
     Job<?> fresh = binding.newJob(job.info());
-    fresh.onProgress = job.onProgress;
-    fresh.logTail = job.logTail;
+    fresh.onReport = job.onReport;
+    fresh.logTail.set(job.logTail.get());
     job = fresh;
     alone = true;
     moveTo(State.IN_LINE);

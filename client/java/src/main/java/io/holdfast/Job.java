@@ -58,10 +58,10 @@ public final class Job<T> {
 
   /** The newest progress that has not been sent. */
   final AtomicReference<JobProgress> unsentProgress = new AtomicReference<>();
-  /** Runs when unsentProgress is no longer null. */
-  volatile Runnable onProgress = () -> {};
+  /** Runs when unsentProgress is no longer null, and after the first line of the log. */
+  volatile Runnable onReport = () -> {};
   volatile JobProgress lastProgress = JobProgress.getDefaultInstance();
-  volatile LogTail logTail = LogTail.UNUSED;
+  final AtomicReference<LogTail> logTail = new AtomicReference<>(LogTail.UNUSED);
   /** Whether its handler takes many jobs. Only then are the next three fields used. */
   boolean amongMany;
   volatile Object result;
@@ -212,13 +212,14 @@ public final class Job<T> {
   }
 
   /**
-   * Writes a line to the worker's logger at the level INFO, with the job's id and queue. If this
-   * attempt fails, its failure record shows the last 4 KiB of these lines and the last progress.
+   * Writes a line to the worker's logger at the level INFO, with the job's id and queue. While the
+   * job runs, the server gets the last 4 KiB of lines about every two seconds, for the console. If
+   * this attempt fails, its failure record shows them and the last progress.
    */
   public void log(String text) {
     LOG.info("{}: {}", this, text);
-    synchronized (this) {
-      logTail = logTail.plus(String.valueOf(text));
+    if (logTail.getAndUpdate(tail -> tail.plus(String.valueOf(text))) == LogTail.UNUSED) {
+      onReport.run();
     }
   }
 
@@ -491,7 +492,7 @@ public final class Job<T> {
     warnIfDone("progress");
     lastProgress = progress.setText(Failures.cut(text)).build();
     if (unsentProgress.getAndSet(lastProgress) == null) {
-      onProgress.run();
+      onReport.run();
     }
   }
 }

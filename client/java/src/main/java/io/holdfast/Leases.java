@@ -9,8 +9,10 @@ import io.holdfast.v1.TouchRequest;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -19,12 +21,15 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Renews each lease when a third of it has passed, or sooner in a slow cluster, and sends progress.
- * Bound to the loop.
+ * Renews each lease when a third of it has passed, or sooner in a slow cluster. Also sends progress
+ * and logs. Bound to the loop.
  */
 final class Leases {
   private static final Duration RETRY = Duration.ofMillis(200);
   private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration LOG_INTERVAL = Duration.ofSeconds(2);
+  /** Between any two logs of a worker's jobs, because each costs the server a logged command. */
+  private static final Duration LOG_PAUSE = Duration.ofMillis(20);
   private static final long HOLD_UP_MS_MAX = 100;
 
   private static final class Held {
@@ -32,6 +37,8 @@ final class Leases {
     Deadline end;
     Future<?> renewal;
     boolean reporting;
+    Future<?> logCheck; // Null until the handler logs.
+    String sentLog = "";
 
     Held(Attempt attempt) {
       this.attempt = attempt;
@@ -44,6 +51,9 @@ final class Leases {
   private final Consumer<Attempt> onCancel;
   private final Map<Lease, Held> held = new HashMap<>();
   private final Coalescer<Held> touches = new Coalescer<>(one -> one.attempt.lease(), this::touch);
+  /** The jobs whose logs have changed, in the order of their turns. */
+  private final Set<Held> unsentLogs = new LinkedHashSet<>();
+  private boolean pausesLogs;
 
   Leases(Calls calls, Loop loop, Consumer<Attempt> onLost, Consumer<Attempt> onCancel) {
     this.calls = calls;
@@ -69,7 +79,12 @@ final class Leases {
   void add(Attempt attempt) {
     var one = new Held(attempt);
     held.put(attempt.lease(), one);
-    attempt.job.onProgress = () -> loop.execute(() -> report(one));
+    attempt.job.onReport = () -> loop.execute(() -> {
+      report(one);
+      if (one.logCheck == null && attempt.job.logTail.get() != LogTail.UNUSED) {
+        checkLogLater(one);
+      }
+    });
     granted(one, attempt.job.info().getLeaseRemaining());
   }
 
@@ -81,6 +96,10 @@ final class Leases {
     Held one = held.remove(attempt.lease());
     if (one != null) {
       one.renewal.cancel(false);
+      if (one.logCheck != null) {
+        one.logCheck.cancel(false);
+        unsentLogs.remove(one);
+      }
     }
   }
 
@@ -166,6 +185,42 @@ final class Leases {
         one.reporting = false;
         report(one);
       });
+    });
+  }
+
+  private void checkLogLater(Held one) {
+    if (!holds(one.attempt)) {
+      return;
+    }
+    one.logCheck = loop.after(LOG_INTERVAL, () -> {
+      if (one.attempt.job.logTail.get().text().equals(one.sentLog)) {
+        checkLogLater(one);
+      } else {
+        unsentLogs.add(one);
+        sendNextLog();
+      }
+    });
+  }
+
+  private void sendNextLog() {
+    if (pausesLogs || unsentLogs.isEmpty()) {
+      return;
+    }
+    Held one = unsentLogs.iterator().next();
+    unsentLogs.remove(one);
+    String log = one.attempt.job.logTail.get().text();
+    var request = TouchRequest.newBuilder().addLeases(one.attempt.lease()).setLog(log);
+    loop.when(calls.call(HoldfastGrpc.getTouchMethod(), request.build()), (response, error) -> {
+      // The renewals deal with a lost lease.
+      if (error == null && !response.getResults(0).hasError()) {
+        one.sentLog = log;
+      }
+      checkLogLater(one);
+    });
+    pausesLogs = true;
+    loop.after(LOG_PAUSE, () -> {
+      pausesLogs = false;
+      sendNextLog();
     });
   }
 }

@@ -33,6 +33,11 @@ final class LogTail {
     return new LogTail(Arrays.copyOfRange(all, begin, all.length), dropped || begin > 0);
   }
 
+  /** Returns the lines, after a mark if their start was dropped. */
+  String text() {
+    return (dropped ? "...\n" : "") + new String(lines, StandardCharsets.UTF_8);
+  }
+
   /** Returns a FailureReport's stack with the progress and the lines, within the server's limit. */
   String appendTo(String stack, JobProgress progress) {
     if (this == UNUSED) {
@@ -40,7 +45,7 @@ final class LogTail {
     }
     String percent = progress.hasFraction() ? Math.round(progress.getFraction() * 100) + "%" : "";
     String status = join(" ", percent, start(progress.getText(), PROGRESS_BYTES_MAX));
-    String log = (dropped ? "...\n" : "") + new String(lines, StandardCharsets.UTF_8);
+    String log = text();
     String tail = join("\n",
         status.isEmpty() ? "" : "Last progress: " + status, log.isEmpty() ? "" : "Log:\n" + log);
     int room = ServerLimits.FAILURE_STACK_BYTES_MAX - utf8("\n\n" + tail).length;

@@ -161,7 +161,8 @@ final class Settler {
   }
 
   private void addContext(Job<?> job, FailureReport.Builder failure) {
-    failure.setWorker(worker).setStack(job.logTail.appendTo(failure.getStack(), job.lastProgress));
+    failure.setWorker(worker)
+        .setStack(job.logTail.get().appendTo(failure.getStack(), job.lastProgress));
   }
 
   /** Repeats while a limit refuses the Complete. Refusals are remembered, so each id is new. */

@@ -4,17 +4,21 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobProgress;
+import io.holdfast.v1.PeekRequest;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** The lines of job.log in the application's log and in failure records. */
+/** The lines of job.log in the application's log, in touches and in failure records. */
 class JobLogTest extends WithJobsHandler {
   private static final JobProgress NO_PROGRESS = JobProgress.getDefaultInstance();
 
@@ -62,10 +66,38 @@ class JobLogTest extends WithJobsHandler {
   }
 
   @Test
+  void logOfARunningJobIsSentWhenItHasChanged() {
+    long quiet = hf.enqueue(queue, "quiet").id();
+    long id = hf.enqueue(queue, "x").id();
+    var end = new Semaphore(0);
+    Worker worker = worker(job -> {
+      job.progress(0.4, "resizing");
+      job.log("one");
+      if (job.id() == id) {
+        gate.acquire();
+        job.log("two");
+      }
+      end.acquire();
+      return null;
+    }).concurrency(2).build().start();
+    try {
+      var quietLog = awaitLog(quiet, "one").getLog();
+      awaitLog(id, "one");
+      gate.release();
+      assertEquals("resizing", awaitLog(id, "one\ntwo").getProgress().getText());
+      assertEquals(quietLog, awaitLog(quiet, "one").getLog());
+    } finally {
+      gate.release();
+      end.release(2);
+      awaitEnded(worker, Ending.DONE, 2);
+    }
+  }
+
+  @Test
   void threadsLoseNoLines() {
     Job<String> job = hf.view(io.holdfast.v1.Job.getDefaultInstance(), String.class);
     IntStream.range(0, 50).parallel().forEach(n -> job.log("line"));
-    assertEquals("Log:" + "\nline".repeat(50), job.logTail.appendTo("", NO_PROGRESS));
+    assertEquals("Log:" + "\nline".repeat(50), job.logTail.get().appendTo("", NO_PROGRESS));
   }
 
   @Test
@@ -87,6 +119,14 @@ class JobLogTest extends WithJobsHandler {
     assertEquals("s\n\nLast progress: 29%\nLog:\n" + full,
         LogTail.UNUSED.plus(full).appendTo("s\n", progress));
     assertEquals("Log:\n...\n" + full, LogTail.UNUSED.plus("y" + full).appendTo("", NO_PROGRESS));
+  }
+
+  private io.holdfast.v1.Job awaitLog(long id, String text) {
+    var request = PeekRequest.newBuilder().setJobId(id).setWithLog(true).build();
+    Supplier<io.holdfast.v1.Job> job =
+        () -> hf.call(HoldfastGrpc.getPeekMethod(), request).getJob();
+    await(() -> job.get().getLog().getText().equals(text));
+    return job.get();
   }
 
   private String stack(long id, int record) {
