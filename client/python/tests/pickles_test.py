@@ -76,7 +76,13 @@ class Pickles(unittest.TestCase):
         code = "import sys, holdfast_queue as hq; print(*sys.modules, *dir(hq))"
         names = set(subprocess.check_output([sys.executable, "-c", code], text=True).split())
         self.assertFalse(names & {"holdfast_queue._worker", "holdfast_queue._testing", "h2"})
+        self.assertNotIn("holdfast_queue._job._step_runner", names)
         self.assertLess(set(hq.__all__), names)
+
+    def test_a_worker_loads_the_parts_of_workflows_before_its_first_job(self) -> None:
+        code = "import sys; from holdfast_queue import Worker; print(*sys.modules)"
+        names = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+        self.assertIn("holdfast_queue._job._flow_parts", names)
 
     def test_stored_classes_keep_their_released_names(self) -> None:
         for old in self.releases:

@@ -22,23 +22,18 @@ from .._model._declared import as_declared
 from .._model._protocol import messages
 from .._model._steps import Steps
 from .._model._typed_queue import R
-from ._caught import Caught, Failure
 from ._child_calls import Caller, Calls, Order, Succeeded
-from ._endings import Ending
-from ._journal import Journal
 from ._outcomes import HandlerCancelled, Suspended
-from ._reentry import Reentry
 from ._results import JSON, Result
 from ._run import Run, running_task, text_row
-from ._scheduler import Scheduler
 from ._step_history import TIMEOUT
 from ._step_names import BASE_BYTES_MAX, DuplicateStep, Names, StepMismatch, checked_name
 from ._step_rows import CHOICE, ON_ABORT, ChildFailed, ReceiveTimeout
-from ._step_runner import StepRunner
 from ._waits import First, Receive, Timer, Wait
 
 if TYPE_CHECKING:
     from ._job import Job
+    from ._scheduler import Scheduler
 
 # The errors were released under this module's name.
 DuplicateStep.__module__ = StepMismatch.__module__ = __name__
@@ -110,14 +105,17 @@ class Flow:
     """One run of a job's handler. Thread-safe. On an event loop, steps return coroutines."""
 
     def __init__(self, job: Job) -> None:
+        from . import _flow_parts as parts  # noqa: PLC0415
+
         run = self.run = Run(job)
         self._names = Names(run)
         self._caller = Caller(run, self._names)
-        self._caught = Caught(run, self._names)
-        self._journal = Journal(run, self._caught)
-        self._steps = StepRunner(run, self._caught, self._journal)
-        self._ending = Ending(run, self._caught, self._journal)
-        self._reentry = Reentry.of(run.watch)
+        self._caught = parts.Caught(run, self._names)
+        self._journal = parts.Journal(run, self._caught)
+        self._steps = parts.StepRunner(run, self._caught, self._journal)
+        self._ending = parts.Ending(run, self._caught, self._journal)
+        self._reentry = parts.Reentry.of(run.watch)
+        self._new_failure, self._new_scheduler = parts.Failure, parts.Scheduler
         self._schedulers: dict[asyncio.AbstractEventLoop, Scheduler] = {}
         self._loop: Any = None  # of the newest scheduler
         self._patches: dict[str, bool] = {}
@@ -256,7 +254,7 @@ class Flow:
             return self._schedulers[loop]
         loop = asyncio.get_running_loop()
         if loop not in self._schedulers:
-            self._schedulers[loop] = Scheduler(self.run, self._journal, loop)
+            self._schedulers[loop] = self._new_scheduler(self.run, self._journal, loop)
             self._loop = loop
         return self._schedulers[loop]
 
@@ -291,7 +289,7 @@ class Flow:
         except (ChildFailed, ReceiveTimeout) as error:
             busy = self._scheduler().busy_tasks if running_task() else ()
             name = error.step if isinstance(error, ChildFailed) else wait.name
-            self._caught.add(Failure(name, error), busy)
+            self._caught.add(self._new_failure(name, error), busy)
             raise
 
     def cancel(self, wait: Wait) -> None:
@@ -342,7 +340,7 @@ class Flow:
             failures = [f for one in waits if not one.is_dismissed for f in one.failures()]
             if unnoticed := [one for one in failures if one.step not in self._caught.asked]:
                 unnoticed[0].failures = unnoticed
-                self._caught.add(Failure(unnoticed[0].step, unnoticed[0]), ())
+                self._caught.add(self._new_failure(unnoticed[0].step, unnoticed[0]), ())
                 raise unnoticed[0]
 
     def _close_schedulers(self) -> None:

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from types import CodeType
 from typing import Any, Callable, NoReturn
 
+from .._job import _flow_parts  # noqa: F401
 from .._job._handler_watch import HandlerWatch
 from .._job._job import Job
 from .._job._loop import Loop, OnResult, Task, outlast
