@@ -42,6 +42,7 @@ class Loop:
         self._closing = False
         self._lock = threading.RLock()
         self._starts: list[tuple[Any, ...]] = []  # a context, and the arguments of _start
+        self._reporter: int | None = None  # the loop's thread, while it calls an on_result
         # Only the loop's thread uses these.
         self._tasks: dict[asyncio.Task[Any], int] = {}  # with the ids of their jobs
         self._seen: set[int] = set()  # jobs that ran on the loop since the last beat
@@ -57,7 +58,9 @@ class Loop:
                 self._starts.append((contextvars.copy_context(), task, job_id, work, on_result))
                 # Each wake-up costs a system call and the GIL, so a burst shares one.
                 if len(self._starts) == 1 or self._loop.is_closed():
-                    self._loop.call_soon_threadsafe(self._start_all)
+                    is_awake = threading.get_ident() == self._reporter
+                    call = self._loop.call_soon if is_awake else self._loop.call_soon_threadsafe
+                    call(self._start_all)
         except RuntimeError as closed:
             for *_, unstarted, report in self._take_starts():
                 unstarted.close()
@@ -110,7 +113,11 @@ class Loop:
             handle.has_ended, handle.task = True, None  # The task's traceback leads to the handle.
             if self._closing:
                 self._close()
-            on_result(*outcome_of(task))
+            self._reporter = threading.get_ident()
+            try:
+                on_result(*outcome_of(task))
+            finally:
+                self._reporter = None
 
         if self._watches_tasks:  # Each time, because another worker on this loop may have closed.
             watch_tasks(self._loop)

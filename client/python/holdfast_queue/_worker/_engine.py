@@ -455,8 +455,12 @@ class Engine:
         is_due = 2 * self._freed >= self._options.concurrency + self._options.prefetch
         if is_due or self._closed is not None or isinstance(self._runner, Processes):
             self._top_up()
-        else:
+        elif not self._can_wait_for_delete():
             self._runner.after_burst(self._top_up)
+
+    def _can_wait_for_delete(self) -> bool:
+        """Prefetched jobs keep the slots busy. A delete's result tops up only its own feed."""
+        return bool(self._waiting) and self._settler.is_deleting and isinstance(self.feed, Feed)
 
     def _top_up(self) -> None:
         self._freed = 0

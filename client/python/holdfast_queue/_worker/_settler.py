@@ -108,6 +108,11 @@ class Settler:
         """Outcomes that the server has not acknowledged."""
         return self._open
 
+    @property
+    def is_deleting(self) -> bool:
+        """Whether a batch of send_deletes is in flight."""
+        return self._is_deleting
+
     def settle(self, job: Job, verdict: Verdict) -> None:
         """Returns at once. on_settled follows, from another thread."""
         with self._lock:

@@ -121,6 +121,33 @@ class WorkStreamTest(NodeTest):
         self.assertEqual(len(request.settlements[0].delete_jobs.leases), 1)
         self.assertEqual((request.add_credits, self.called("Delete")), (1, []))
 
+    def test_credits_for_prefetched_jobs_wait_for_the_delete_in_flight(self) -> None:
+        # Each job sent its own credit, which made prefetch slower than it was with gRPC.
+        deliver, results, started = Link._deliver, threading.Event(), []
+        gates = [threading.Event() for _ in range(5)]
+        for gate in (results, *gates):
+            self.addCleanup(gate.set)
+        self.spy(Link, "_deliver", lambda *result: results.wait(PATIENCE_S) and deliver(*result))
+        self.hf.enqueue_many(self.queue, range(5))
+        worker = self.work(lambda job: (started.append(job.data), gates[job.data].wait()),
+                           concurrency=1, prefetch=10, on_event=None)
+        engine = worker._engines.all[0]
+        wait_until(lambda: len(engine._waiting) == 4, "the prefetched jobs")
+        gates[0].set()
+        wait_until(self.sent, "the first delete")
+        before = self.sends.call_count
+        for number in (1, 2):
+            gates[number].set()
+            wait_until(lambda ended=number: ended + 1 in started and engine._freed == ended)
+        self.assertEqual(self.sends.call_count, before)
+        # The result alone sends the rest, while the next handler is still running.
+        results.set()
+        wait_until(lambda: worker.status().counts["done"] == 3)
+        last = self.sent()[-1]
+        self.assertEqual((len(last.settlements[0].delete_jobs.leases), last.add_credits), (2, 2))
+        for gate in gates:
+            gate.set()
+
     def test_steps_and_completions_need_no_calls(self) -> None:
         def handler(job: Job) -> None:
             job.step("a", int)
