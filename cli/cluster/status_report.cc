@@ -28,7 +28,7 @@ namespace {
 constexpr size_t kStatusProblemsMax = 5;
 constexpr size_t kStatusWarningsMax = 3;
 
-struct StatusSection {
+struct StatusSection {  // NOLINT(bugprone-exception-escape): freeing JSON allocates
   std::vector<std::string> lines = {};
   nlohmann::json json = nullptr;
 };

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -160,7 +161,7 @@ std::optional<Failure> ChooseWorkflowSets(BlockingEngine* engine, const auth::Ca
     more = list.more;
   }
   if (more || sets->size() > kWorkflowSetsMax) response->set_omits_queues(true);
-  std::ranges::stable_partition(*sets, &WorkflowSet::has_suspended);
+  std::ranges::stable_sort(*sets, std::greater(), &WorkflowSet::has_suspended);
   sets->resize(std::min(sets->size(), kWorkflowSetsMax));
   std::ranges::stable_sort(*sets, {}, &WorkflowSet::jobs);
   return std::nullopt;
