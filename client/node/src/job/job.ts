@@ -214,9 +214,10 @@ export class Job<T = unknown> extends DurableJob {
    * Writes a line, formatted as by `console.log`, with the job's id and queue. The line goes to
    * `onEvent` as the event `log`, or else to standard output.
    *
-   * While the job runs in a Worker, the server gets the last 4 KiB of lines about every two seconds,
-   * for `getJob` and the console. That also works while the handler blocks the event loop. If this
-   * attempt fails, the stack in its failure record ends with the last progress and those lines.
+   * While the job runs in a Worker, the server gets the last 4 KiB of lines about every two
+   * seconds, for `getJob` and the console. That also works while the handler blocks the event loop.
+   * If this attempt fails, the stack in its failure record ends with the last progress and those
+   * lines.
    */
   log(text: unknown, ...more: unknown[]): void {
     this.note({ log: format(text, ...more) });
