@@ -153,6 +153,10 @@ TEST_F(Borrowing, APurgedQueueLeavesTheRoomToAnother) {
   const std::string queue = node_.QueueIn(0);
   const auto purge = node_.Execute(PurgeQueueCommand{.queue = queue});
   ASSERT_EQ(node_.Await(purge).outcome.code, OutcomeCode::kOk);
+  // The loan ends while the purged jobs are collected in steps.
+  node_.Flush();
+  EXPECT_GT(Hot(purged), 0);
+  node_.events().RunFor(1'000'000);
   node_.Flush();
   EXPECT_EQ(Hot(purged), 0);
   EXPECT_EQ(node_.shard(0).machine().totals().hot_jobs, 0u);
