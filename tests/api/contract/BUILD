@@ -7,6 +7,7 @@ _SOURCES = glob(
         "edit_faults_test.py",
         "key_faults_test.py",
         "run.py",
+        "step_faults_test.py",
     ],
 ) + [
     "//proto/google/rpc:sources",
@@ -57,6 +58,18 @@ holdfast_python_test(
     "child_faults_test",
     "key_faults_test",
 ]]
+
+holdfast_python_test(
+    name = "step_faults_test",
+    size = "medium",
+    srcs = [
+        ":helpers",
+        ":streams",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "step_faults_test.py",
+)
 
 holdfast_python_test(
     name = "edit_faults_test",

@@ -40,6 +40,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "providers_test",
     "push_test",
     "revocation_test",
+    "steps_test",
     "tenants_test",
     "token_files_test",
 ]]
