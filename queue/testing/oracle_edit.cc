@@ -33,6 +33,7 @@ Outcome Oracle::Edit(const EnqueueCommand& command) {
   if (is_buried) Unbury(old);
   Entry entry;
   entry.caps = Entry::Caps::kNone;
+  entry.is_from_producer = false;
   ItemOutcome item = EnqueueOne(spec, queue, entry);
   item.replaced = true;
   Job& copy = *Find(item.job);

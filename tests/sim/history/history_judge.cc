@@ -181,6 +181,7 @@ void HistoryJudge::JudgeDelay(const JobSpec& spec, const ItemOutcome& item, cons
 void HistoryJudge::On(const DeliverCommand& command) {
   for (const Arrival& arrival : command.arrivals) {
     const AddressedJob& job = arrival.job;
+    if (!queues_.contains(job.queue)) continue;
     for (const AppliedCommand::JobChange& change : applied_->jobs) {
       if (change.after.has_value() && change.after->payload_digest == job.spec.payload_digest &&
           !lives_.contains(change.id)) {
