@@ -44,6 +44,8 @@ class StatusTest(unittest.TestCase):
         node.cli("enqueue", "shop", "x")
         admin = node.cli("token", "create", "admin", "--data-dir", node.data).stdout.strip()
         node.client_env["HOLDFAST_TOKEN"] = admin
+        node.settings["auth"] = "required"  # An open node with tokens has a problem.
+        node.restart().wait_ready()
 
         def status(allow: str, code: int) -> Any:
             token = node.cli("token", "create", allow.partition(":")[0], "--allow", allow).stdout
