@@ -246,6 +246,13 @@ class PendingTest(PendingCase):
         call.assert_called_once()
         self.assertIn("pending_unsupported", logs.output[0])
 
+    def test_a_job_that_may_be_stored_is_not_added_again(self) -> None:
+        lags = HoldfastError("lags", reason="FEATURE_LEVEL_TOO_LOW", outcome_known=False)
+        with (atomic(), mock.patch.object(self.hf, "call", side_effect=lags) as call,
+              self.assertRaisesRegex(HoldfastError, "lags")):
+            echo.enqueue()
+        call.assert_called_once()
+
     def test_at_level_7_a_task_ignores_its_transaction_and_warns(self) -> None:
         binary, data = os.environ["HOLDFAST_BINARY"], f"{self.enterContext(temporary_folder())}/d"
         run(binary, "backup", "restore", OLD_BACKUP, "--data-dir", data)

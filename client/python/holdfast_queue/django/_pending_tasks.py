@@ -72,7 +72,9 @@ def _add_pending(
         try:
             return settings.client.enqueue_pending(queue, body, **options)
         except HoldfastError as error:
-            if error.reason not in ("SERVER_TOO_OLD", "FEATURE_LEVEL_TOO_LOW"):
+            # After a lost response, a node that lags may reject the retry of a stored job.
+            lacks_level = error.reason == "FEATURE_LEVEL_TOO_LOW" and error.outcome_known
+            if not lacks_level and error.reason != "SERVER_TOO_OLD":
                 raise
             settings.lacks_pending_until = time.monotonic() + _LEVEL_CHECK_S
     return None
