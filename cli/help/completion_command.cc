@@ -97,7 +97,9 @@ std::string FishCompletion(const std::vector<CommandNames>& commands) {
   return absl::StrCat(paths, "\n", kFishLookup, rules);
 }
 
-std::string CompletionScript(const std::string& shell, const std::vector<CommandNames>& commands) {
+std::string CompletionScript(const std::string& shell, std::vector<CommandNames> commands) {
+  // The scripts skip a word without an entry, so `help` is followed by the other commands.
+  std::erase_if(commands, [](const CommandNames& names) { return names.path == "holdfast help"; });
   if (shell == "bash") return ShellLookup(commands) + kBashCompletion;
   if (shell == "zsh") return "#compdef holdfast\n" + ShellLookup(commands) + kZshCompletion;
   return FishCompletion(commands);

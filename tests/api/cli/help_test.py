@@ -173,12 +173,12 @@ class CompletionTest(unittest.TestCase):
 
     def test_zsh_completes_whether_the_script_is_sourced_or_in_fpath(self) -> None:
         script = self.script("zsh")
-        compinit = "autoload -Uz compinit; compinit -uD"
+        # Without -u, compinit would ask whether to trust a temporary folder.
+        compinit = "autoload -Uz compinit; compinit -u -D"
         for setup in (f"{compinit}; source {script}", f"fpath=({self.folder} $fpath); {compinit}"):
             for typed, rest in (("holdfast enq", "ueue"), ("holdfast queue list --endp", "oint")):
-                with self.subTest(setup=setup, typed=typed):
-                    line = run("zsh", "-fc", ZSH, setup, typed, env=self.env).stdout
-                    self.assertEqual(line.strip(), typed + rest)
+                line = run("zsh", "-fc", ZSH, setup, typed, env=self.env).stdout
+                self.assertEqual(line.strip(), typed + rest, setup)
 
 
 if __name__ == "__main__":
