@@ -117,7 +117,8 @@ bool CliContext::Warn(const WarningKind& kind, const std::string& queue,
 
 void CliContext::Fail(const absl::Status& status) {
   if (credentials_unusable_) return;
-  if (absl::IsUnimplemented(status) && status.message().empty()) {
+  if (absl::IsUnimplemented(status) &&
+      (status.message().empty() || status.message() == "This node has no such method.")) {
     return Fail(absl::UnimplementedError("the node's version does not support this command"));
   }
   const bool unreachable =
@@ -143,10 +144,11 @@ void CliContext::Fail(const absl::Status& status) {
 }
 
 void CliContext::ExplainOnce(const std::string& reason) {
-  const bool is_queue = reason == "QUEUE_NOT_FOUND";
-  const bool is_item = reason == "JOB_NOT_FOUND" || reason == "TASK_NOT_FOUND";
-  if ((!is_queue && !is_item) || app_ == nullptr || std::exchange(has_explained_, true)) return;
-  is_queue ? ExplainMissingQueue(this) : ExplainMissingItem(this);
+  if (has_explained_ || app_ == nullptr || !reason.ends_with("_NOT_FOUND")) return;
+  has_explained_ = true;
+  if (reason == "QUEUE_NOT_FOUND") ExplainMissingQueue(this);
+  if (reason == "JOB_NOT_FOUND" || reason == "TASK_NOT_FOUND") ExplainMissingItem(this);
+  if (reason == "BATCH_NOT_FOUND" || reason == "SCHEDULE_NOT_FOUND") SayIfQueueIsMissing(this);
 }
 
 void CliContext::Misuse(const absl::Status& status) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "base/shell_command.h"
+#include "cli/flags/values.h"
 
 namespace holdfast {
 namespace {
@@ -124,7 +125,9 @@ class QueueFormMatcher {
 
   absl::Status RejectAsId(const std::string& word) const {
     std::string hint = HintAtQueueCommand(word);
-    if (hint.empty()) {
+    if (ParseLease(word).ok()) {
+      hint = "In a lease, the id stands before the colon";
+    } else if (hint.empty()) {
       hint = absl::StrCat("To name a job by its key: holdfast ", name_, " --queue ",
                           ShellWord(word), " --dedup-key KEY");
     }

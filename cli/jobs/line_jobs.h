@@ -39,7 +39,7 @@ class LineJobs {
   // The line number of each job in the latest message.
   const std::vector<uint64_t>& numbers() const { return numbers_; }
   uint64_t empty_lines() const { return empty_lines_; }  // left out
-  // What the user should know of the text, a sentence each. At most four.
+  // What the user should know of the text, a sentence each. At most five.
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
@@ -47,6 +47,7 @@ class LineJobs {
   bool ReadLine();
   absl::Status Add(std::string line, v1::EnqueueStreamRequest* message);
   void LookAt(const std::string& line);
+  void LookAtEnds(const std::string& line);
 
   const TextLines::Form form_;
   const std::string queue_;
@@ -61,6 +62,7 @@ class LineJobs {
   bool is_text_ = true;  // so far
   bool has_inner_mark_ = false;
   bool has_stray_end_ = false;
+  bool has_trailing_space_ = false;
   std::vector<std::string> notes_;
 };
 

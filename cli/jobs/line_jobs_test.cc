@@ -92,6 +92,13 @@ TEST(LineJobs, JoinedFilesLoseTheirMarksOrGetANote) {
   EXPECT_EQ(unended.notes[0].find("line 2 has a byte-order mark inside it"), 0u);
 }
 
+TEST(LineJobs, TrailingSpacesStayAndGetANote) {
+  const Result result = Read("anna\nbert \n  \n");
+  EXPECT_EQ(result.bodies, Bodies({"anna", "bert ", "  "}));
+  ASSERT_EQ(result.notes.size(), 1u);
+  EXPECT_EQ(result.notes[0].find("line 2 ends with a space"), 0u);
+}
+
 TEST(LineJobs, MixedLineEndsGetANote) {
   const Result mixed = Read("anna\nbert\rcarl\ndora\remil\n");
   EXPECT_EQ(mixed.bodies, Bodies({"anna", "bert\rcarl", "dora\remil"}));

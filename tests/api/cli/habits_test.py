@@ -70,6 +70,7 @@ class QueueFormsTest(HabitsCase):
                 ("jobs retry 555", "holdfast jobs kick 555"),
                 ("jobs retry mail --queue 555", "one queue"),
                 ("jobs move mail other", "holdfast jobs move mail --to other"),
+                ("jobs delete 17:3", "In a lease"),
                 ("jobs kick mail", "holdfast kick mail"),
                 ("jobs kick --queue mail", "holdfast kick mail"),
                 ("jobs show mail", "holdfast jobs list mail"),
@@ -107,6 +108,7 @@ class HintsTest(HabitsCase):
         for line, code in (("queue get mial", 1), ("jobs list mial", 1), ("peek mial", 3),
                            ("purge mial", 1), ("why mial", 1), ("jobs retry mial", 1),
                            ("failures mial", 1), ("problems mial", 0),
+                           ("batch show mial b", 1), ("schedule get mial s", 1),
                            ("enqueue mial x --must-exist", 1),
                            ("jobs show mial --dedup-key k", 3),
                            ("jobs cancel mial --dedup-key k", 1)):
