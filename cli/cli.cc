@@ -212,11 +212,6 @@ void AddAllCommands(CLI::App* app, CliContext* context, AddCommands add_more) {
   RefuseWrongSwitchValues(app);
 }
 
-void RemoveCommandActions(CLI::App* app) {
-  app->callback(nullptr);
-  for (CLI::App* const command : app->get_subcommands(nullptr)) RemoveCommandActions(command);
-}
-
 // CLI11 runs the command's action at the end of the parse.
 int ParseCommandLine(CLI::App& app, int argc, const char* const* argv, CliContext* context) {
   if (argc == 3 && std::strcmp(argv[1], "flags") == 0 && std::strcmp(argv[2], "--help") == 0) {
@@ -260,7 +255,8 @@ int ParseCliWithoutRunning(int argc, const char* const* argv, AddCommands add_mo
   CliContext context;
   CLI::App app(kProgramDescription, "holdfast");
   AddAllCommands(&app, &context, add_more);
-  RemoveCommandActions(&app);
+  // CLI11 calls this after all of its checks, and before the command's action.
+  app.parse_complete_callback([] { throw CLI::Success(); });
   return ParseCommandLine(app, argc, argv, &context);
 }
 

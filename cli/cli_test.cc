@@ -75,6 +75,8 @@ int ParseExample(const std::string& command, const std::string& arguments) {
 }
 
 TEST(HelpExamples, EachOneParses) {
+  // No example may run. The action of enqueue would reject this line, which lacks a body.
+  ASSERT_EQ(ParseExample("enqueue", "mail"), 0);
   const std::filesystem::path before = std::filesystem::current_path();
   std::filesystem::current_path(::testing::TempDir());
   std::ofstream("holdfast.conf") << "shards = 4\n";
