@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "proto/holdfast/v1/settle.pb.h"
 #include "rpc/service.h"
 #include "server/auth/confined_engine.h"
 #include "server/auth/request_fields.h"
@@ -41,8 +42,14 @@ AuditRecord RecordOfCall(const rpc::Call& call, const Caller& caller) {
   return {.identity = caller.name(), .peer = call.connection().peer, .action = call.method().path};
 }
 
-const Rule& RuleOfRequest(const Rule& rule, const rpc::Message& request) {
-  return rule.by_key != nullptr && JobKeyIn(request) != nullptr ? *rule.by_key : rule;
+Rule RuleOfRequest(Rule rule, const rpc::Message& request) {
+  if (rule.by_key != nullptr && JobKeyIn(request) != nullptr) return *rule.by_key;
+  // Logs must not use up the calls that renewals and deletes need.
+  if (rule.action == "/holdfast.v1.Holdfast/Touch" &&
+      !static_cast<const v1::TouchRequest&>(request).log().empty()) {
+    rule.traits |= kYields;
+  }
+  return rule;
 }
 
 }  // namespace
@@ -144,7 +151,7 @@ std::optional<Failure> CallGuard::Confine(rpc::Call* call, const Rule& rule,
 grpc::Status CallGuard::OnMessage(rpc::Call* call, const rpc::Message& message, size_t size_bytes) {
   GuardedCall* const state = GuardedCall::Of(*call);
   if (state == nullptr) return grpc::Status::OK;
-  const Rule& rule = RuleOfRequest(*state->rule, message);
+  const Rule rule = RuleOfRequest(*state->rule, message);
   const QueueNames queues = QueuesIn(message, rule.queue_field);
   std::optional<Failure> failure =
       gatekeeper_->Admit(*state->login, rule, {queues.data(), queues.size()}, size_bytes);

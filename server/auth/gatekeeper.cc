@@ -41,6 +41,7 @@ bool IsServedUnconfirmed(const Caller& caller, const Rule& rule) {
 // A rejected renewal or cancel lets a job run without its commit. So these calls may run into debt,
 // which holds back the next enqueues.
 absl::Duration CallBurstOf(const Rule& rule) {
+  if (rule.Has(kYields)) return absl::Milliseconds(500);
   return rule.action == "/holdfast.v1.Holdfast/SettlePending" ? absl::Minutes(1) : absl::Seconds(1);
 }
 

@@ -25,6 +25,7 @@ enum RuleTrait : uint16_t {
   kAnyPermission = 1 << 7,  // every permission for its queue is as good as `inspect`
   kShowsSecrets = 1 << 8,   // audited if its request has `show_secrets`
   kOrEnqueue = 1 << 9,      // `enqueue` for its queue is as good as its permission
+  kYields = 1 << 10,        // may use only half of the caller's burst of calls
 };
 
 struct Rule {

@@ -24,6 +24,7 @@
 #include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/api/message_attributes.h"
+#include "server/api/message_view.h"
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
@@ -43,7 +44,9 @@ Violation CheckEdit(const v1::EditJobRequest& request, RequestIdentity* identity
   if (Violation violation = CheckAtMost("remove_attributes", removed, kAttributesMax)) {
     return violation;
   }
-  return ReadRequestIdentity(absl::StrCat("EditJob ", request.job_id()), "", request, identity);
+  // Permissions are checked for the queue, so no other queue may get the remembered outcome.
+  return ReadRequestIdentity(absl::StrCat("EditJob ", request.job_id()), request.queue(), request,
+                             identity);
 }
 
 // `job`: as it was read just before the rejection.
@@ -123,22 +126,28 @@ std::optional<Failure> AddCopy(const v1::EditJobRequest& request, const JobView&
 // Calls `then` unless the copy would lose its place in an ordered group. Else finishes the call.
 void UnlessReordered(Engine* engine, rpc::Call* call, const JobView& old,
                      const std::function<void()>& then) {
-  const auto count_jobs = [call, then](const GroupListResult& found) {
+  const auto count_jobs = [call, then, job = old.job](const GroupListResult& found) {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
     for (const JobGroupView& group : found.groups) {
       if (std::accumulate(group.counts.begin(), group.counts.end(), uint64_t{0}) <= 1) continue;
+      if (!IsEditable(job)) return call->Finish(NotEditable(job).ToGrpc());
       return Refuse(call, {.field = "allow_reordering",
-                           .description = "is required, because the queue keeps each group in "
-                                          "order, and the edited job would go behind the others"});
+                           .description = "is required, because the job's group is kept in order, "
+                                          "and the edited job would go behind the others"});
     }
     then();
   };
   const GroupListQuery group = {.queue = old.queue, .name = old.group};
-  engine->Ask(QueueQuery{.queue = old.queue}, [=](const QueueResult& found) {
-    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
-    if (found.queues.empty() || !IsOrdered(found.queues.front().options)) return then();
-    engine->Ask(group, count_jobs);
-  });
+  const auto check = [=](const std::string& queue, const std::function<void()>& if_unordered) {
+    engine->Ask(QueueQuery{.queue = queue}, [=](const QueueResult& found) {
+      if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+      if (found.queues.empty() || !IsOrdered(found.queues.front().options)) return if_unordered();
+      engine->Ask(group, count_jobs);
+    });
+  };
+  // Dead letters are sent back in the order that they have here.
+  const std::string origin(OriginOfLetter(old));
+  check(old.queue, [=] { origin.empty() ? then() : check(origin, then); });
 }
 
 void FinishEdit(rpc::Call* call, const Job& old, const ExecuteResult& result,
@@ -185,7 +194,8 @@ void HoldfastService::EditJob(rpc::Call* call, const v1::EditJobRequest* request
     if (const auto failure = AddCopy(*request, old, found.now, body_bytes_max, command.get())) {
       return call->Finish(failure->ToGrpc());
     }
-    if (old.group.empty() || request->allow_reordering() || !IsEditable(old.job)) return execute();
+    if (old.group.empty() || request->allow_reordering()) return execute();
+    // Also for a job that is not editable yet, because it may fail before the command runs.
     UnlessReordered(EngineOf(call), call, old, execute);
   });
 }

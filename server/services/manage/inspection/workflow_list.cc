@@ -28,7 +28,7 @@ using manage::v1::ListWorkflowsRequest;
 using manage::v1::ListWorkflowsResponse;
 
 constexpr uint32_t kWorkflowScanJobsMax = 10'000;
-constexpr size_t kWorkflowQueuePagesMax = 5;
+constexpr size_t kWorkflowQueuesMax = 5000;
 constexpr size_t kWorkflowSetsMax = 200;
 constexpr int kIncompleteQueuesMax = 100;
 
@@ -148,19 +148,31 @@ std::optional<Failure> ChooseWorkflowSets(BlockingEngine* engine, const auth::Ca
                                           const ListWorkflowsRequest& request,
                                           std::vector<WorkflowSet>* sets,
                                           ListWorkflowsResponse* response) {
-  QueueListQuery query = {.after = {}, .prefix = {}, .limit = kPageSizeMax, .partial = true};
-  bool more = true;
-  for (size_t page = 0; more && page < kWorkflowQueuePagesMax; ++page) {
-    const QueueListResult list = engine->Ask(query);
-    if (!list.status.ok()) return FailureOf(list.status);
-    if (!list.missing_shards.empty()) response->set_omits_queues(true);
-    for (const QueueRecord& queue : list.queues) {
-      query.after = queue.name;
-      if (caller.May(auth::Permission::kInspect, queue.name)) AddWorkflowSets(queue, request, sets);
+  const std::vector<auth::QueuePattern> all = {{.stem = {}, .is_prefix = true}};
+  size_t room = kWorkflowQueuesMax;
+  for (const auth::QueuePattern& pattern :
+       caller.MayAll(auth::Permission::kInspect)
+           ? all
+           : caller.permissions().PatternsOf(auth::Permission::kInspect)) {
+    QueueListQuery query = {.after = {},
+                            .prefix = pattern.stem,
+                            .limit = pattern.is_prefix ? kPageSizeMax : 1,
+                            .partial = true};
+    bool more = true;
+    while (more && room > 0) {
+      const QueueListResult list = engine->Ask(query);
+      if (!list.status.ok()) return FailureOf(list.status);
+      if (!list.missing_shards.empty()) response->set_omits_queues(true);
+      for (const QueueRecord& queue : list.queues) {
+        query.after = queue.name;
+        if (pattern.Matches(queue.name)) AddWorkflowSets(queue, request, sets);
+      }
+      room -= std::min(room, list.queues.size() + 1);
+      more = list.more && pattern.is_prefix;
     }
-    more = list.more;
+    if (more) response->set_omits_queues(true);
   }
-  if (more || sets->size() > kWorkflowSetsMax) response->set_omits_queues(true);
+  if (sets->size() > kWorkflowSetsMax) response->set_omits_queues(true);
   std::ranges::stable_sort(*sets, std::greater(), &WorkflowSet::has_suspended);
   sets->resize(std::min(sets->size(), kWorkflowSetsMax));
   std::ranges::stable_sort(*sets, {}, &WorkflowSet::jobs);
