@@ -80,7 +80,8 @@ func (o outcome) nextRowsMax(c claim) int {
 	if o.finished() == len(c.RowIDs) {
 		return min(2*c.RowsMax, callRowsMax)
 	}
-	return max(len(c.RowIDs)/4, len(o.accepted), 1)
+	// Each call finds more full groups, and later calls leave those out.
+	return min(max(len(c.RowIDs)/4, len(o.accepted), 2*len(o.fullGroups), 1), callRowsMax)
 }
 
 func executed(c claim, results []*holdfastv1.EnqueueResult) outcome {
