@@ -36,7 +36,8 @@ class Orders(GroupContract):
     def test_order_by_age_is_exact_or_says_that_it_is_not(self) -> None:
         jobs = [{"group": f"g{number:04}"} for number in range(1000)]
         for _ in range(2):
-            self.call("Enqueue", queue=self.queue, jobs=[{"group": "z"}, *jobs[:0:-1]])
+            self.add("z")
+            self.call("Enqueue", queue=self.queue, jobs=jobs[:0:-1])
         self.assertEqual(self.names(AGE, page_size=1), "z")
         self.assertEqual(self.names(BACKLOG, page_size=1), "g0001")
         # Now no group's record tells which job comes next.
