@@ -58,7 +58,7 @@ class EditTest(NodeTest):
             lambda hf: list(hf.list_workflows()),
             lambda hf: hf.get_job(1, with_log=True),
         ):
-            with mock.patch.object(self.hf._calls, "_attempt", old):
+            with mock.patch.object(self.hf._calls, "_exchange", old):
                 self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", call, self.hf)
             self.assertRaisesRegex(ValueError, "does not model", call, FakeHoldfast())
 
@@ -80,8 +80,10 @@ class WorkflowListTest(NodeTest):
             return sorted(job.id for job in hf.list_workflows(*queue, **options))
 
         with contextlib.closing(self.work(_flow)):
-            wait_until(lambda: ids(queue, state="waiting") == waiting)
+            # A job that waits for a retry would change its state between two pages.
+            wait_until(lambda: len(list(hf.list_jobs(queue, "delayed", suspended=True))) == 120)
             wait_until(lambda: ids(queue, state="failed") == [failed])
+        self.assertEqual(ids(queue, state="waiting"), waiting)
         self.assertEqual(ids(queue, state="running"), [])
         self.assertEqual(ids(), [failed, *waiting])
         self.assertRaisesRegex(ValueError, "running, waiting, failed", ids, state="buried")

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 import { Bury, Client, Worker } from '../../dist/index.mjs';
-import { isLogDue, noteUnsentLog, sendLogs } from '../../dist/modules/job/renewal/live_logs.js';
 import { all, startCluster, until } from '../support/cluster.mjs';
 
 let cluster;
@@ -172,6 +173,11 @@ test('the log arrives while its handler blocks the event loop', async () => {
 });
 
 test('logs wait two seconds, and a tick sends the five that have waited longest', async () => {
+  // The package has this module only within the text of the renewal thread.
+  const source = fileURLToPath(new URL('../../src/job/renewal/live_logs.ts', import.meta.url));
+  const [{ text }] = buildSync({ entryPoints: [source], write: false }).outputFiles;
+  const url = `data:text/javascript,${encodeURIComponent(text)}`;
+  const { isLogDue, noteUnsentLog, sendLogs } = await import(url);
   const leases = [9, 8, 7, 6, 5, 4, 3].map((id) => ({ id }));
   for (const lease of leases) noteUnsentLog(lease, BigInt(lease.id));
   noteUnsentLog(leases.at(-1), 1_000_000n);
