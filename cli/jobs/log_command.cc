@@ -124,7 +124,10 @@ void PrintLogOfLastFailure(CliContext* context, const v1::Job& job, JobLogPrinte
   const v1::FailureRecord& failure = *job.failure_records().rbegin();
   if (LogOfFailure(failure).empty()) {
     SayAboutJobLog(absl::StrCat(subject, ", and its last failure has no log (",
-                                FailureSummary(failure), "). See holdfast jobs show ", job.id()));
+                                FailureSummary(failure),
+                                "). A log comes from job.log or holdfast work --record-stderr. "
+                                "See also holdfast jobs show ",
+                                job.id()));
     return context->SetExit(kExitNothing);
   }
   SayAboutJobLog(absl::StrCat(subject, ". This is the log of its failed attempt ",
