@@ -25,7 +25,8 @@ class RepairCase(unittest.TestCase):
         self.cli, self.ask, self.call = self.node.cli, self.node.ask, self.node.call
 
     def take(self, queue: str) -> Any:
-        return self.call("Reserve", queues=[queue], lease="3600s", wait="60s")["jobs"][0]["lease"]
+        return self.call("Reserve", queues=[queue], lease="3600s", wait="60s",
+                         knows_waits=True)["jobs"][0]["lease"]
 
     def running(self, *flags: object, queue: str = "q") -> Any:
         self.cli("enqueue", queue, "old", *flags)
@@ -254,9 +255,16 @@ class OldNodeTest(unittest.TestCase):
     def test_each_command_names_the_version_as_the_cause(self) -> None:
         server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
         reserved_job_7 = nested(1, b"\x08\x07" + nested(2, b"q") + b"\x18\x03")
-        server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(
-            "holdfast.v1.Holdfast",
-            {"Peek": grpc.unary_unary_rpc_method_handler(lambda *_: reserved_job_7)})])
+        peek = grpc.unary_unary_rpc_method_handler(lambda *_: reserved_job_7)
+        unknown = grpc.unary_unary_rpc_method_handler(lambda _, context: context.abort(
+            grpc.StatusCode.UNIMPLEMENTED, "This node has no such method."))
+        symbol_not_found = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x3a\x02\x08\x05")
+        services = {"holdfast.v1.Holdfast": {"Peek": peek, "EditJob": unknown},
+                    "holdfast.manage.v1.Manage": {"ListWorkflows": unknown},
+                    "grpc.reflection.v1.ServerReflection": {
+                        "ServerReflectionInfo": symbol_not_found}}
+        server.add_generic_rpc_handlers(
+            [grpc.method_handlers_generic_handler(*service) for service in services.items()])
         port = server.add_insecure_port("127.0.0.1:0")
         server.start()
         self.addCleanup(server.stop, 0)

@@ -100,7 +100,7 @@ class EditFaults(unittest.TestCase):
                          "feature level 8.*holdfast cluster upgrade")
         self.assertEqual(caller.peek(lease.job_id).state, v1.JOB_STATE_BURIED)
         self.assertEqual(node.ask("workflows", "edits")["workflows"], [])
-        node.cli("cluster", "upgrade", "--yes")
+        node.cli("cluster", "upgrade")
         copy = node.stubs[0].EditJob(request, timeout=PATIENCE_S).job_id
         self.assertEqual(caller.take("edits").id, copy)
 

@@ -116,7 +116,7 @@ class Edits(EditContract, BatchContract):
         self.assert_not_edited(first, GONE)
         self.take([self.edit(second, request_id="once")])  # The id counts for one job.
 
-    def race(self, job_id: int, method: str, **fields: Any) -> tuple[int, Any]:
+    def race(self, job_id: int, method: str, /, **fields: Any) -> tuple[int, Any]:
         """Starts an edit and another call. Returns the copy's id or 0, and that call's future."""
         calls = {"edit": ("EditJob", v1.EditJobRequest(queue=self.queue, job_id=job_id)),
                  "other": (method, getattr(v1, method + "Request")(**fields))}
@@ -159,7 +159,7 @@ class Edits(EditContract, BatchContract):
 
     @promise("EditJobRequest", "including the job's group, batch, dedup key and origin")
     def test_the_key_names_the_copy_and_still_drops_duplicates(self) -> None:
-        for scope in v1.DEDUP_SCOPE_UNSPECIFIED, v1.DEDUP_SCOPE_DONE, v1.DEDUP_SCOPE_WINDOW:
+        for scope in v1.DEDUP_SCOPE_UNSPECIFIED, v1.DEDUP_SCOPE_DONE:
             spec = {"dedup_key": f"k{scope}", "dedup_scope": scope}
             copy = self.edit(self.failed(**spec))
             key = {"queue": self.queue, "dedup_key": spec["dedup_key"]}
@@ -169,6 +169,13 @@ class Edits(EditContract, BatchContract):
             self.settle("Delete", *self.take([copy]))
         self.take(self.enqueue(dedup_key=f"k{v1.DEDUP_SCOPE_DONE}",
                                dedup_scope=v1.DEDUP_SCOPE_DONE))
+
+    @promise("DEDUP_SCOPE_WINDOW", "For the dedup_window, even if the job is gone.")
+    def test_an_edit_does_not_end_the_window_of_a_key(self) -> None:
+        spec = {"dedup_key": "k", "dedup_scope": v1.DEDUP_SCOPE_WINDOW}
+        copy = self.edit(self.failed(**spec))
+        self.enqueue(**spec)
+        self.assertEqual((self.listed(READY), self.peek(copy).dedup_key), ([copy], "k"))
 
     @promise("DEDUP_SCOPE_DONE", "Burying it frees the key, and a kick does not take the key again")
     def test_the_copy_does_not_take_a_freed_key_from_a_later_job(self) -> None:
@@ -225,6 +232,16 @@ class Edits(EditContract, BatchContract):
     def test_other_groups_need_no_permission_to_reorder(self) -> None:
         first, second = self.bury(2, group="g")
         self.take([self.edit(first), self.edit(second)])
+
+    @promise("EditJobRequest.allow_reordering", "If the queue keeps groups in order")
+    def test_letters_of_an_ordered_queue_are_reordered_only_on_request(self) -> None:
+        self.set_queue(dead_letter_queue=self.target, retry_policy={"max_attempts": 1},
+                       group_runs=True)
+        for _ in range(2):
+            self.fail_for_long(self.lease(group="g"))
+        first = min(letter.id for letter in self.arrived(2))
+        self.assert_invalid("allow_reordering", "EditJob", queue=self.target, job_id=first)
+        self.edit(first, queue=self.target, allow_reordering=True)
 
     @promise("EditJob", "be a dead letter")
     @promise("EditJobRequest", "including the job's group, batch, dedup key and origin")

@@ -28,7 +28,7 @@ class Edits(InFolder):
         self.assertEqual([self.node.admin.call("GetQueue", name=name)["counts"]["ready"]
                           for name in "ab"], ["1", "1"])
 
-    def test_a_request_id_does_not_replay_the_edit_of_another_identity(self) -> None:
+    def test_a_request_id_does_not_replay_the_edit_of_another_queue(self) -> None:
         edit = {"job_id": self.node.add_job("a", buried=True), "request_id": "same"}
         self.node.admin.call("EditJob", queue="a", **edit)
         client = self.node.grpc(self.node.token("b", "manage:b,enqueue:b"))
@@ -53,6 +53,13 @@ class Edits(InFolder):
         peek = {"job_id": lease["job_id"], "with_log": True}
         self.assertEqual([one.code("Peek", **peek) for one in (worker, other)], [DENIED, NOT_FOUND])
         self.assertEqual(inspector.call("Peek", **peek)["job"]["log"]["text"], "own")
+
+    def test_logs_leave_calls_for_renewals(self) -> None:
+        lease = self.node.add_lease("a")
+        worker = self.node.grpc(self.node.token("a", "work:a", limits={"calls_per_second": 4}))
+        wait_until(lambda: any(worker.code("Touch", leases=[lease], log="line") != "OK"
+                               for _ in range(10)))
+        self.assertEqual(worker.code("Touch", leases=[lease]), "OK")
 
     def test_a_list_of_workflows_says_nothing_about_other_queues(self) -> None:
         node = self.node

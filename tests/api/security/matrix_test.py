@@ -124,6 +124,8 @@ class Matrix(InFolder):
             added = node.admin.call("EnqueuePending", queue="mail", jobs=[{}])
             return {"jobs": [{"job_id": added["results"][0]["job_id"], "token": added["token"]}],
                     "action": "PENDING_ACTION_CANCEL"}
+        if name == "Holdfast/EditJob":
+            return {"queue": "mail", "job_id": node.add_job("mail", buried=True)}
         if name == "Holdfast/RerunJob":
             job_id = node.add_job("mail")
             node.admin.call("DeleteJobs", job_ids=[job_id], keep_finished="3600s")
