@@ -4,7 +4,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
+#include <numeric>
 #include <set>
 #include <string>
 #include <tuple>
@@ -12,7 +14,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "queue/model/caps.h"
 #include "queue/model/command.h"
 #include "queue/model/records.h"
 #include "server/api/failure.h"
@@ -89,7 +90,8 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
     for (const QueueRecord& queue : page.queues) {
       const GroupTotals& totals = *queue.groups;
       if ((query_.only_overridden ? totals.overridden.groups : totals.groups) == 0) continue;
-      queues_.push_back({queue.name, LiveJobsOf(queue), CostOf(totals.groups)});
+      const uint64_t jobs = std::reduce(std::begin(queue.counts), std::end(queue.counts));
+      queues_.push_back({queue.name, jobs, CostOf(totals.groups)});
     }
     rest_ = page.more && !page.queues.empty() ? page.queues.back().name : "";
     if (!is_ranked()) return AskNextQueues();

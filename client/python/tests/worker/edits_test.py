@@ -79,9 +79,12 @@ class WorkflowListTest(NodeTest):
         def ids(*queue: str, **options: Any) -> list[int]:
             return sorted(job.id for job in hf.list_workflows(*queue, **options))
 
+        def count_sleeping() -> int:
+            return sum(job.step_count > 1 for job in hf.list_jobs(queue, "delayed"))
+
         with contextlib.closing(self.work(_flow)):
             # A job that waits for a retry would change its state between two pages.
-            wait_until(lambda: len(list(hf.list_jobs(queue, "delayed", suspended=True))) == 120)
+            wait_until(lambda: count_sleeping() == len(waiting))
             wait_until(lambda: ids(queue, state="failed") == [failed])
         self.assertEqual(ids(queue, state="waiting"), waiting)
         self.assertEqual(ids(queue, state="running"), [])
