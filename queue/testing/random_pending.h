@@ -21,6 +21,12 @@ inline void AddPendingTo(CommandBody* body, const Oracle& oracle, Prng* prng) {
     if (enqueue->batch.has_value() || enqueue->jobs.empty() || prng->Chance(1, 2)) return;
     enqueue->pending = {LeaseToken(prng->Between(1, 3)),
                         LogDuration::Seconds(static_cast<int64_t>(prng->Between(1, 40)))};
+    if (prng->Chance(1, 4)) {  // Random keys rarely make a release replace a job.
+      JobSpec& job = enqueue->jobs.back();
+      job.dedup_key = "pending";
+      job.dedup_scope = DedupScope::kWaiting;
+      job.on_repeat = OnRepeat::kReplace;
+    }
   } else if (prng->Chance(1, 8)) {
     SettlePendingCommand settle = {{}, static_cast<PendingAction>(prng->Below(3))};
     for (const auto& [id, job] : oracle.jobs()) {

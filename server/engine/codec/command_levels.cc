@@ -163,8 +163,9 @@ FeatureLevel LevelOfBody(const Body&) {
 // A command may name options that `level` does not have, if it leaves them at their defaults.
 template <class Body>
 void DropUnknownDefaults(FeatureLevel level, Body* body) {
-  const uint32_t known = OptionFieldsUpTo(level);
-  if (NonDefaultOptions(body->options, ~known) == 0) body->fields &= known;
+  const uint32_t used = NonDefaultOptions(body->options, ~OptionFieldsUpTo(level));
+  // A rejection then names the level that the options need, and no later one.
+  body->fields &= OptionFieldsUpTo(std::max(level, LevelOfOptions(used)));
 }
 
 // Below that level, no job is a child.
