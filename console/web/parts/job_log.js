@@ -36,7 +36,7 @@ export function logCard({ state, attempts, log, failure_records }) {
     return card(
       subheading('Log', source),
       logBlock({ log: log.text }),
-      note('The last lines only.'),
+      note('At most the last 8 KiB are kept.'),
     );
   }
   const newest = failure_records

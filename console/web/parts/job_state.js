@@ -13,6 +13,7 @@ const OUTCOMES = ['done', 'failed', 'cancelled', 'expired', 'dead_letter', 'move
 const TONES = {
   ready: 'accent',
   reserved: 'good',
+  running: 'good',
   buried: 'bad',
   failed: 'bad',
   done: 'good',

@@ -25,6 +25,7 @@ function groupPanel(name, title, empty) {
       pauseEverywhere(name, verb, (content) => {
         show(report, content);
         report.hidden = false;
+        report.scrollIntoView({ block: 'nearest' });
       }),
     );
   async function draw() {

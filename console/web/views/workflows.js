@@ -33,7 +33,7 @@ function details(job) {
   if (stateOf(job) === 'failed')
     return [
       h('p', { class: 'bad' }, error || capitalize(words(job.buried_reason))),
-      note(time(job.end?.time ?? job.bury_time)),
+      note('Failed ', time(job.end?.time ?? job.bury_time)),
     ];
   if (state === 'JOB_STATE_READY') return 'Ready for a worker';
   if (state === 'JOB_STATE_RESERVED') return job.progress?.text || 'A worker has it';
@@ -44,10 +44,11 @@ function details(job) {
       time(job.ready_time),
       job.failures > 0 && note(error),
     ];
-  // Only the steps say whether it waits for a message, and the list does not read them.
-  const other = wake_after > 0 ? 'a message or a timer' : 'a timer';
+  const other = [wake_after > 0 && 'a message', wake_time && 'a timer'].filter(Boolean);
   return [
-    open_children ? plural(open_children, 'open child', 'open children') : `Waits for ${other}`,
+    open_children || other.length === 0
+      ? plural(open_children, 'open child', 'open children')
+      : `Waits for ${other.join(' or ')}`,
     note('Suspended ', time(suspend_time), wake_time && [' · Next timer ', time(wake_time)]),
   ];
 }
