@@ -32,6 +32,21 @@ export function launch() {
   });
 }
 
+/**
+ * Goes to a view and waits until it is drawn. Runs in the page, so the driver's delays do not count.
+ * @param {string} hash
+ */
+export async function timeView(hash) {
+  performance.clearResourceTimings();
+  const start = performance.now();
+  location.hash = hash;
+  await new Promise((resolve) => addEventListener('hashchange', resolve, { once: true }));
+  do await new Promise(requestAnimationFrame);
+  while (document.querySelector('main .live:empty'));
+  const calls = performance.getEntriesByType('resource').map(({ duration }) => duration);
+  return { page: performance.now() - start, call: Math.max(0, ...calls) };
+}
+
 export class Visitor {
   /**
    * Uncaught exceptions and violations of the security policy.
@@ -142,6 +157,16 @@ export class Visitor {
   /** @param {string} label */
   field(label) {
     return this.page.getByLabel(label, { exact: true });
+  }
+
+  /** @param {string} token */
+  async logIn(token) {
+    await this.page.context().clearCookies();
+    await this.page.goto('about:blank');
+    await this.page.goto(this.url + href('login'));
+    await this.fill({ Token: token });
+    await this.page.keyboard.press('Enter');
+    await this.sees('Log out');
   }
 
   /** @param {string} text */

@@ -97,6 +97,51 @@ async function addGroups() {
   await server.enqueue('ledger', bodies(2), { group: 'umbrella' });
 }
 
+/** Runs an order up to its approval and beyond, and returns its id. */
+async function addWorkflow() {
+  const job = { keep_finished: '3600s' };
+  /** @type {(queue: string, ms: number, request: Api.Request<Api.CompleteRequest>) => Promise<void>} */
+  const work = async (queue, ms, request) => {
+    const { lease, step_count } = await server.reserve(queue);
+    await pause(ms);
+    const seen = request.mode === 'COMPLETE_MODE_SUSPEND' && { seen_steps: step_count };
+    await server.call('Holdfast/Complete', { lease, ...seen, ...request });
+  };
+  const [suspend, done] = /** @type {const} */ (['COMPLETE_MODE_SUSPEND', 'COMPLETE_MODE_DELETE']);
+  await server.shell('holdfast queue set payments --backoff-min 1s');
+  const [id] = await server.enqueue('orders', bodies(1), job);
+  await pause(600);
+  await work('orders', 900, {
+    mode: suspend,
+    steps: [{ kind: 'STEP_KIND_VALUE', name: 'check address' }],
+    children: [
+      { step: 'reserve stock', queue: 'stock', job },
+      { step: 'charge card', queue: 'payments', job },
+    ],
+  });
+  await pause(400);
+  const stock = work('stock', 1500, { mode: done });
+  const { lease } = await server.reserve('payments');
+  await pause(2000);
+  const failure = { type: 'Timeout', message: 'the bank did not respond' };
+  await server.call('Holdfast/Release', { leases: [lease], mode: 'RELEASE_MODE_FAIL', failure });
+  await Promise.all([stock, work('payments', 1800, { mode: done })]);
+  await work('orders', 50, {
+    mode: suspend,
+    delay: '3s',
+    steps: [{ kind: 'STEP_KIND_SLEEP', name: 'grace period', delay: '3s' }],
+  });
+  await work('orders', 700, {
+    mode: suspend,
+    steps: [{ kind: 'STEP_KIND_VALUE', name: 'print label' }],
+    children: [{ step: 'ship', queue: 'parcels', job }],
+  });
+  await pause(5000);
+  await work('parcels', 1200, { mode: done });
+  await work('orders', 100, { mode: done });
+  return id;
+}
+
 /**
  * @param {string} name
  * @param {string} view
@@ -128,6 +173,7 @@ try {
   await shoot('finished', 'queue', { queue: 'reports', state: 'finished' });
   await addGroups();
   await shoot('groups', 'queue', { queue: 'ledger', tab: 'groups' });
+  await shoot('timeline', 'workflow', { id: await addWorkflow(), tab: 'timeline' });
 } finally {
   await browser.close();
   server.discard();

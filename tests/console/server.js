@@ -92,6 +92,25 @@ export class Server extends Node {
     return ids;
   }
 
+  /** @param {string} queue */
+  async reserve(queue) {
+    const request = { queues: [queue], wait: '60s', lease: '3600s', knows_waits: true };
+    return (await this.call('Holdfast/Reserve', request)).jobs[0];
+  }
+
+  /**
+   * Completes the queue's next job, and returns its id.
+   * @param {string} queue
+   * @param {Api.Request<Api.CompleteRequest>} request
+   */
+  async complete(queue, request) {
+    const { id, lease, step_count } = await this.reserve(queue);
+    const seen = request.mode === 'COMPLETE_MODE_SUSPEND' && { seen_steps: step_count };
+    const { results } = await this.call('Holdfast/Complete', { lease, ...seen, ...request });
+    assert.equal(results[0].error, undefined);
+    return id;
+  }
+
   /**
    * Waits until the queue exists and has this many ready jobs, and returns them.
    * @param {string} queue

@@ -3,22 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { href } from '../../console/web/lib/route.js';
-import { launch, Visitor } from './browser.js';
-
-/**
- * Goes to a view and waits until it is drawn. Runs in the page, so the driver's delays do not count.
- * @param {string} hash
- */
-async function timeView(hash) {
-  performance.clearResourceTimings();
-  const start = performance.now();
-  location.hash = hash;
-  await new Promise((resolve) => addEventListener('hashchange', resolve, { once: true }));
-  do await new Promise(requestAnimationFrame);
-  while (document.querySelector('main .live:empty'));
-  const calls = performance.getEntriesByType('resource').map(({ duration }) => duration);
-  return { page: performance.now() - start, call: Math.max(0, ...calls) };
-}
+import { launch, timeView, Visitor } from './browser.js';
 
 const [url, queue] = process.argv.slice(2);
 const browser = await launch();

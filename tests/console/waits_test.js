@@ -419,7 +419,7 @@ async function cancelWaitsForTheHandler() {
   await user.fill({ 'Dead letter queue': 'exports.dead' });
   await user.sees(warning, dialog);
   await user.confirm('Save options');
-  await user.sees(warning);
+  await user.sees(warning, page.locator('main'));
   assert.equal(await fact('When a cancel ends a running job').innerText(), 'wait');
 
   const leases = [await reserve(queue)];

@@ -30,25 +30,6 @@ const step = (name) => rows.filter({ has: page.locator('.step').getByText(name, 
 /** @param {string} name */
 const fact = (name) => page.locator(`dt:text-is("${name}") + dd`).innerText();
 
-/** @param {string} queue */
-async function reserve(queue) {
-  const request = { queues: [queue], wait: '60s', lease: '3600s', knows_waits: true };
-  return (await server.call('Holdfast/Reserve', request)).jobs[0];
-}
-
-/**
- * Completes the queue's next job, and returns its id.
- * @param {string} queue
- * @param {Api.Request<Api.CompleteRequest>} request
- */
-async function complete(queue, request) {
-  const { id, lease, step_count } = await reserve(queue);
-  const seen = request.mode === 'COMPLETE_MODE_SUSPEND' && { seen_steps: step_count };
-  const { results } = await server.call('Holdfast/Complete', { lease, ...seen, ...request });
-  assert.equal(results[0].error, undefined);
-  return id;
-}
-
 /**
  * @param {string} queue
  * @param {Api.Request<Api.Child>[]} children
@@ -56,7 +37,7 @@ async function complete(queue, request) {
  */
 function suspend(queue, children, steps) {
   const specs = children.map((child) => ({ job: {}, ...child }));
-  return complete(queue, { mode: 'COMPLETE_MODE_SUSPEND', children: specs, steps });
+  return server.complete(queue, { mode: 'COMPLETE_MODE_SUSPEND', children: specs, steps });
 }
 
 /**
@@ -73,14 +54,14 @@ async function start(queue, children, steps) {
  * @param {string} text
  */
 const succeed = (queue, text) =>
-  complete(queue, { mode: 'COMPLETE_MODE_DELETE', result: result(text) });
+  server.complete(queue, { mode: 'COMPLETE_MODE_DELETE', result: result(text) });
 
 /**
  * @param {string} queue
  * @param {string} message
  */
 const bury = (queue, message) =>
-  complete(queue, { mode: 'COMPLETE_MODE_BURY', failure: { type: 'Oops', message } });
+  server.complete(queue, { mode: 'COMPLETE_MODE_BURY', failure: { type: 'Oops', message } });
 
 /**
  * Collects the page's requests to one method.
@@ -103,7 +84,7 @@ async function treeShowsEveryKindOfStep() {
   );
   await succeed('resize', 'small.png');
   await bury('resize', `message${MARKUP}`);
-  const child = await complete('publish', {
+  const child = await server.complete('publish', {
     mode: 'COMPLETE_MODE_SUSPEND',
     delay: '7200s',
     steps: [{ kind: 'STEP_KIND_SLEEP', name: 'embargo', delay: '7200s' }],
@@ -186,7 +167,7 @@ async function retryRepeatsAResetStep() {
   const child = { step: 'download', queue: 'fetch', job: KEEP };
   const id = await start('import', [child]);
   const failed = await bury('fetch', 'timeout');
-  await complete('import', {
+  await server.complete('import', {
     mode: 'COMPLETE_MODE_BURY',
     steps: [{ kind: 'STEP_KIND_RESET', name: 'download' }],
   });
@@ -216,7 +197,7 @@ async function recordsFilterByFailed() {
 
 async function tenThousandStepsStayBounded() {
   await server.enqueue('huge', ['root']);
-  const { id, lease } = await reserve('huge');
+  const { id, lease } = await server.reserve('huge');
   const steps = Array.from({ length: 9_000 }, (_, i) => value(`step-${i}`));
   await server.call('Holdfast/AddSteps', { lease, steps });
   const children = Array.from({ length: 1_000 }, (_, i) => ({
@@ -338,7 +319,7 @@ async function hiddenQueuesHaveNoDetails() {
 
 async function messagesTimersAndRestarts() {
   await server.enqueue('cart', ['root'], KEEP);
-  const id = await complete('cart', {
+  const id = await server.complete('cart', {
     mode: 'COMPLETE_MODE_SUSPEND',
     wait: { wake_after: 1 },
     steps: [
@@ -362,7 +343,7 @@ async function messagesTimersAndRestarts() {
 
   // The job has five rows before and after this.
   const message = /** @type {const} */ ({ kind: 'STEP_KIND_MESSAGE', name: 'kept' });
-  await complete('cart', {
+  await server.complete('cart', {
     mode: 'COMPLETE_MODE_SUSPEND',
     unread_messages: 4,
     steps: [{ kind: 'STEP_KIND_RESTART', name: 'restart', restarts: 1 }, ...Array(4).fill(message)],
