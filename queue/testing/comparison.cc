@@ -73,7 +73,11 @@ class OraclePair {
     // The pass and the cancel of a batch race for the members, and either may end them.
     const bool races =
         is_retiming_ && std::holds_alternative<CancelBatchCommand>(timed.command.body);
-    std::string wrong = retimes || races ? StepOnce(expire) : "";
+    // It also races with the end of a batch, which the records of its jobs name until then.
+    const LogTime before = std::exchange(last_now_, timed.now);
+    const bool ends_first = is_retiming_ && oracle_.ExpireOrderShows(timed.now);
+    std::string wrong = ends_first ? StepOnce({expire.command, before}) : "";
+    if (wrong.empty() && (retimes || races)) wrong = StepOnce(expire);
     if (wrong.empty()) wrong = StepOnce(timed);
     is_retiming_ |= retimes;
     return wrong.empty() && delays ? StepOnce(expire) : wrong;
@@ -346,6 +350,7 @@ class OraclePair {
 
   MachineDriver driver_;
   Oracle oracle_;
+  LogTime last_now_;
   bool is_retiming_ = false;  // a pass may have begun since the last expire
   size_t complete_expires_ = 0;
 };
