@@ -71,13 +71,14 @@ test('workflows are listed by state and across pages', async (t) => {
   const worker = new Worker(hf, 'flows', async (job) => {
     await job.step('first', () => 1);
     if (job.data === 'fail') throw new Bury('no');
-    await job.sleep('pause', '1h');
+    await job.sleep('1h');
   });
   const ids = async (queue, state) =>
     (await all(hf.listWorkflows(queue, { state }))).map(({ id }) => id).sort((a, b) => a - b);
   await until(async () => (await ids('flows', 'waiting')).length === 120).finally(() =>
     worker.close(),
   );
+  assert.equal(worker.status().counts.failed, 0);
   assert.deepEqual(await ids('flows', 'failed'), [failed]);
   assert.deepEqual(await ids('flows', 'running'), []);
   assert.deepEqual(await ids(), [failed, ...waiting]);

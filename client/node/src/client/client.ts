@@ -409,7 +409,8 @@ export class Client {
 
   /**
    * The jobs that have steps and no parent, in one queue or in all. They have no body, attributes
-   * or dedup key: use `getJob` for those.
+   * or dedup key: use `getJob` for those. A workflow that changes its state meanwhile may be
+   * missed, or be listed twice.
    */
   listWorkflows(
     queue = '',

@@ -875,6 +875,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         state: "running", "waiting" or "failed". A waiting workflow waits for children, a timer, a
         message or a retry. The jobs have no body, attributes or dedup_key: use get_job for those.
+        A workflow that changes its state meanwhile may be missed, or be listed twice.
         """
         yield from _history.list_workflows(self, queue, state)
 

@@ -67,7 +67,7 @@ def _flow(job: Job) -> None:
     job.step("first", lambda: 1)
     if job.data == "fail":
         raise Bury("no")
-    job.sleep("pause", "1h")
+    job.sleep("1h")
 
 
 class WorkflowListTest(NodeTest):
@@ -83,7 +83,6 @@ class WorkflowListTest(NodeTest):
             return sum(job.step_count > 1 for job in hf.list_jobs(queue, "delayed"))
 
         with contextlib.closing(self.work(_flow)):
-            # A job that waits for a retry would change its state between two pages.
             wait_until(lambda: count_sleeping() == len(waiting))
             wait_until(lambda: ids(queue, state="failed") == [failed])
         self.assertEqual(ids(queue, state="waiting"), waiting)
