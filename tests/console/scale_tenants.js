@@ -17,7 +17,7 @@ const { values: flags } = parseArgs({
   },
 });
 const [groups, workflows, queues] = [flags.groups, flags.workflows, flags.queues].map(Number);
-assert(groups >= 1000 && workflows >= 1000 && queues > 0, 'counts must be at least 1000');
+assert(groups >= 10_000 && workflows >= 10_000 && queues > 0, 'counts must be at least 10000');
 
 const GOAL_MS = 1000;
 const ROUNDS = 5;
