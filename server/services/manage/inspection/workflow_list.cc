@@ -74,7 +74,8 @@ std::optional<Failure> ScanWorkflowSet(BlockingEngine* engine, uint32_t scan_lim
                               .state = source.state,
                               .after = set->after,
                               .order = source.order,
-                              .finished = source.finished};
+                              .finished = source.finished,
+                              .with_notes = !source.finished};  // results can be large
   const JobScan scan = ScanJobs(engine, query, JobMatcher(), scan_limit, [&](JobView& view) {
     if (!IsInWorkflow(view.job) || view.job.kin.depth != 0) return true;
     if (source.finished && view.job.ending != Ending::kFailed) return true;
