@@ -11,6 +11,7 @@ holdfast_package(
         "//tests/api/cli:history_test",
         "//tests/api/cli:keys_test",
         "//tests/api/cli:overrides_test",
+        "//tests/api/cli:repairs_test",
         "//tests/api/cli:service_stop_test",
         "//tests/api/cli:status_test",
         "//tests/api/cli:topics_test",

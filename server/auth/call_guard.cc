@@ -46,7 +46,7 @@ Rule RuleOfRequest(Rule rule, const rpc::Message& request) {
   if (rule.by_key != nullptr && JobKeyIn(request) != nullptr) return *rule.by_key;
   // Logs must not use up the calls that renewals and deletes need.
   if (rule.action == "/holdfast.v1.Holdfast/Touch" &&
-      !static_cast<const v1::TouchRequest&>(request).log().empty()) {
+      !static_cast<const holdfast::v1::TouchRequest&>(request).log().empty()) {
     rule.traits |= kYields;
   }
   return rule;
