@@ -3,6 +3,8 @@
 // HOLDFAST_SEEDS=A..B chooses the seeds. What differs is printed with its seed (a CHECK that ends
 // the process too); with HOLDFAST_SHRINK=1 also a shortened stream, as a script.
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdlib>
 #include <set>
 #include <string>
@@ -132,8 +134,10 @@ void CheckSeed(uint64_t seed, Expiring expiring, std::set<std::string_view>* rul
   }
   const std::optional<Difference> difference = CompareWithOracle(stream, options, rules);
   if (difference.has_value()) {
-    FAIL() << name << ": command " << difference->at << ": " << StreamText({stream[difference->at]})
-           << difference->what << "(HOLDFAST_SHRINK=1 shortens the stream)";
+    const auto end = stream.begin() + static_cast<ptrdiff_t>(difference->at) + 1;
+    const CommandStream last(end - std::min<ptrdiff_t>(end - stream.begin(), 20), end);
+    FAIL() << name << ": command " << difference->at << ", the last of these:\n"
+           << StreamText(last) << difference->what << "(HOLDFAST_SHRINK=1 shortens the stream)";
   }
 }
 

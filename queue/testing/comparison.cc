@@ -72,7 +72,8 @@ class OraclePair {
     const TimedCommand expire = {{{}, ExpireCommand{.max = 3}}, timed.now};
     // The pass and the cancel of a batch race for the members, and either may end them.
     const bool races =
-        is_retiming_ && std::holds_alternative<CancelBatchCommand>(timed.command.body);
+        is_retiming_ && (std::holds_alternative<CancelBatchCommand>(timed.command.body) ||
+                         std::holds_alternative<FinishBatchCommand>(timed.command.body));
     // It also races with the end of a batch, which the records of its jobs name until then.
     const LogTime before = std::exchange(last_now_, timed.now);
     const bool ends_first = is_retiming_ && oracle_.ExpireOrderShows(timed.now);
