@@ -54,7 +54,7 @@ TEST_F(BadMessageTest, EveryMethodSaysThatItCannotParseARequest) {
       ++methods;
     }
   }
-  EXPECT_EQ(methods, 36);
+  EXPECT_EQ(methods, 37);
 }
 
 TEST_F(BadMessageTest, ACallNamesTheStringThatIsNotUtf8) {

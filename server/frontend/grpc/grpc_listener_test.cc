@@ -76,13 +76,14 @@ class GrpcListenerTest : public ::testing::Test {
     return v1::Admin::NewStub(channel)->GetNodeInfo(&context, {}, &info);
   }
 
+  // Must outlive the server, whose connections release their places as they close.
+  ConnectionLimit two_connections_{2, "--max-connections"};
   FakeEngine engine_;
   std::unique_ptr<GrpcServer> server_;
 };
 
 TEST_F(GrpcListenerTest, AClientTooManyIsToldWhyAndIsServedOnceThereIsAPlace) {
-  ConnectionLimit connections(2, "--max-connections");
-  Start("127.0.0.1:0", &connections);
+  Start("127.0.0.1:0", &two_connections_);
   std::shared_ptr<grpc::Channel> first = Connect(server_->address());
   const std::shared_ptr<grpc::Channel> second = Connect(server_->address());
   EXPECT_TRUE(Enqueue(first).ok());
