@@ -139,7 +139,7 @@ func (WorkerState) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_manage_v1_manage_proto_rawDescGZIP(), []int{1}
 }
 
-// What a workflow is doing.
+// The state of a workflow.
 type WorkflowState int32
 
 const (
