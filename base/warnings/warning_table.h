@@ -90,6 +90,16 @@ inline constexpr WarningKind kWarnZeroIsUnlimited = {
     "A limit of 0 means unlimited, so it stops nothing. If you mean that, write "
     "unlimited instead. To stop a group, pause it. To run a job only once, allow 1 "
     "attempt."};
+inline constexpr WarningKind kWarnOmittedSettingReset = {
+    "omitted_setting_reset", "0.4.0", false, true,
+    "The file leaves out a setting that the cluster has, so apply resets it. Check "
+    "that the file is complete. To keep the setting, add it. To reset it, write its "
+    "default or silence this warning."};
+inline constexpr WarningKind kWarnResizeRemovesRegion = {
+    "resize_removes_region", "0.4.0", false, true,
+    "The resize permanently removes voters that seem to belong to an unfinished "
+    "switch-over. Finish or reverse the switch-over first. To remove them, use "
+    "holdfast cluster remove."};
 inline constexpr WarningKind kWarnQueueDeleteRemovesMore = {
     "queue_delete_removes_more", "0.4.0", true, true,
     "Deleting a queue also deletes its schedules, its subscribers and its batches' "
@@ -127,6 +137,15 @@ inline constexpr WarningKind kWarnFilterNarrowed = {
     "filter_narrowed", "0.4.0", true, true,
     "A subscriber has one filter, and the new one replaces the old one. List all "
     "values in one call, or give each subscription a different name."};
+inline constexpr WarningKind kWarnSubscribedTwice = {
+    "subscribed_twice", "0.4.0", true, true,
+    "Two subscribers have the same target, which will get each job that matches both "
+    "twice. Unsubscribe one of them, or give them filters that exclude each other."};
+inline constexpr WarningKind kWarnSecretShared = {
+    "secret_shared", "0.4.0", true, false,
+    "Receivers in different domains share one signing secret, so they can forge "
+    "requests to each other. Unless they trust each other, set secret_per_subscriber "
+    "(--push-secret-per-subscriber)."};
 inline constexpr WarningKind kWarnPushAddressNotAllowed = {
     "push_address_not_allowed", "0.4.0", true, true,
     "This node may not push to the subscriber's address, so its jobs will fail. Add "
@@ -354,6 +373,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnRunsWithoutWait,
     &kWarnGroupLimitBreaksOrder,
     &kWarnZeroIsUnlimited,
+    &kWarnOmittedSettingReset,
+    &kWarnResizeRemovesRegion,
     &kWarnQueueDeleteRemovesMore,
     &kWarnResumeEndsPause,
     &kWarnScheduleInOtherQueue,
@@ -362,6 +383,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnWorkQueueBecomesTopic,
     &kWarnSubscriberRemoved,
     &kWarnFilterNarrowed,
+    &kWarnSubscribedTwice,
+    &kWarnSecretShared,
     &kWarnPushAddressNotAllowed,
     &kWarnCopyIgnoresSqsSettings,
     &kWarnIronAlertsIgnored,

@@ -76,6 +76,14 @@ var (
 		"A limit of 0 means unlimited, so it stops nothing. If you mean that, write " +
 			"unlimited instead. To stop a group, pause it. To run a job only once, allow 1 " +
 			"attempt."}
+	OmittedSettingReset = Kind{"omitted_setting_reset", false, true,
+		"The file leaves out a setting that the cluster has, so apply resets it. Check " +
+			"that the file is complete. To keep the setting, add it. To reset it, write its " +
+			"default or silence this warning."}
+	ResizeRemovesRegion = Kind{"resize_removes_region", false, true,
+		"The resize permanently removes voters that seem to belong to an unfinished " +
+			"switch-over. Finish or reverse the switch-over first. To remove them, use " +
+			"holdfast cluster remove."}
 	QueueDeleteRemovesMore = Kind{"queue_delete_removes_more", true, true,
 		"Deleting a queue also deletes its schedules, its subscribers and its batches' " +
 			"callbacks. To delete only the jobs, purge the queue."}
@@ -105,6 +113,13 @@ var (
 	FilterNarrowed = Kind{"filter_narrowed", true, true,
 		"A subscriber has one filter, and the new one replaces the old one. List all " +
 			"values in one call, or give each subscription a different name."}
+	SubscribedTwice = Kind{"subscribed_twice", true, true,
+		"Two subscribers have the same target, which will get each job that matches both " +
+			"twice. Unsubscribe one of them, or give them filters that exclude each other."}
+	SecretShared = Kind{"secret_shared", true, false,
+		"Receivers in different domains share one signing secret, so they can forge " +
+			"requests to each other. Unless they trust each other, set secret_per_subscriber " +
+			"(--push-secret-per-subscriber)."}
 	PushAddressNotAllowed = Kind{"push_address_not_allowed", true, true,
 		"This node may not push to the subscriber's address, so its jobs will fail. Add " +
 			"the address to --push-allow on every node."}
@@ -289,6 +304,8 @@ var Kinds = []Kind{
 	RunsWithoutWait,
 	GroupLimitBreaksOrder,
 	ZeroIsUnlimited,
+	OmittedSettingReset,
+	ResizeRemovesRegion,
 	QueueDeleteRemovesMore,
 	ResumeEndsPause,
 	ScheduleInOtherQueue,
@@ -297,6 +314,8 @@ var Kinds = []Kind{
 	WorkQueueBecomesTopic,
 	SubscriberRemoved,
 	FilterNarrowed,
+	SubscribedTwice,
+	SecretShared,
 	PushAddressNotAllowed,
 	CopyIgnoresSqsSettings,
 	IronAlertsIgnored,

@@ -120,6 +120,20 @@ export const WARNING_KINDS = {
       "unlimited instead. To stop a group, pause it. To run a job only once, allow 1 " +
       "attempt.",
   },
+  omitted_setting_reset: {
+    fromServer: false,
+    rejectable: true,
+    text: "The file leaves out a setting that the cluster has, so apply resets it. Check " +
+      "that the file is complete. To keep the setting, add it. To reset it, write its " +
+      "default or silence this warning.",
+  },
+  resize_removes_region: {
+    fromServer: false,
+    rejectable: true,
+    text: "The resize permanently removes voters that seem to belong to an unfinished " +
+      "switch-over. Finish or reverse the switch-over first. To remove them, use " +
+      "holdfast cluster remove.",
+  },
   queue_delete_removes_more: {
     fromServer: true,
     rejectable: true,
@@ -172,6 +186,19 @@ export const WARNING_KINDS = {
     rejectable: true,
     text: "A subscriber has one filter, and the new one replaces the old one. List all " +
       "values in one call, or give each subscription a different name.",
+  },
+  subscribed_twice: {
+    fromServer: true,
+    rejectable: true,
+    text: "Two subscribers have the same target, which will get each job that matches both " +
+      "twice. Unsubscribe one of them, or give them filters that exclude each other.",
+  },
+  secret_shared: {
+    fromServer: true,
+    rejectable: false,
+    text: "Receivers in different domains share one signing secret, so they can forge " +
+      "requests to each other. Unless they trust each other, set secret_per_subscriber " +
+      "(--push-secret-per-subscriber).",
   },
   push_address_not_allowed: {
     fromServer: true,

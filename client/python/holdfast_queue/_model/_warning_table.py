@@ -92,6 +92,16 @@ WARNING_KINDS = {
         "A limit of 0 means unlimited, so it stops nothing. If you mean that, write "
         "unlimited instead. To stop a group, pause it. To run a job only once, allow 1 "
         "attempt."),
+    "omitted_setting_reset": WarningKind(
+        False, True,
+        "The file leaves out a setting that the cluster has, so apply resets it. Check "
+        "that the file is complete. To keep the setting, add it. To reset it, write its "
+        "default or silence this warning."),
+    "resize_removes_region": WarningKind(
+        False, True,
+        "The resize permanently removes voters that seem to belong to an unfinished "
+        "switch-over. Finish or reverse the switch-over first. To remove them, use "
+        "holdfast cluster remove."),
     "queue_delete_removes_more": WarningKind(
         True, True,
         "Deleting a queue also deletes its schedules, its subscribers and its batches' "
@@ -129,6 +139,15 @@ WARNING_KINDS = {
         True, True,
         "A subscriber has one filter, and the new one replaces the old one. List all "
         "values in one call, or give each subscription a different name."),
+    "subscribed_twice": WarningKind(
+        True, True,
+        "Two subscribers have the same target, which will get each job that matches both "
+        "twice. Unsubscribe one of them, or give them filters that exclude each other."),
+    "secret_shared": WarningKind(
+        True, False,
+        "Receivers in different domains share one signing secret, so they can forge "
+        "requests to each other. Unless they trust each other, set secret_per_subscriber "
+        "(--push-secret-per-subscriber)."),
     "push_address_not_allowed": WarningKind(
         True, True,
         "This node may not push to the subscriber's address, so its jobs will fail. Add "

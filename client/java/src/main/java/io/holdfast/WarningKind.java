@@ -67,6 +67,14 @@ enum WarningKind {
       "A limit of 0 means unlimited, so it stops nothing. If you mean that, write "
           + "unlimited instead. To stop a group, pause it. To run a job only once, allow 1 "
           + "attempt."),
+  OMITTED_SETTING_RESET("omitted_setting_reset", false, true,
+      "The file leaves out a setting that the cluster has, so apply resets it. Check "
+          + "that the file is complete. To keep the setting, add it. To reset it, write its "
+          + "default or silence this warning."),
+  RESIZE_REMOVES_REGION("resize_removes_region", false, true,
+      "The resize permanently removes voters that seem to belong to an unfinished "
+          + "switch-over. Finish or reverse the switch-over first. To remove them, use "
+          + "holdfast cluster remove."),
   QUEUE_DELETE_REMOVES_MORE("queue_delete_removes_more", true, true,
       "Deleting a queue also deletes its schedules, its subscribers and its batches' "
           + "callbacks. To delete only the jobs, purge the queue."),
@@ -96,6 +104,13 @@ enum WarningKind {
   FILTER_NARROWED("filter_narrowed", true, true,
       "A subscriber has one filter, and the new one replaces the old one. List all "
           + "values in one call, or give each subscription a different name."),
+  SUBSCRIBED_TWICE("subscribed_twice", true, true,
+      "Two subscribers have the same target, which will get each job that matches both "
+          + "twice. Unsubscribe one of them, or give them filters that exclude each other."),
+  SECRET_SHARED("secret_shared", true, false,
+      "Receivers in different domains share one signing secret, so they can forge "
+          + "requests to each other. Unless they trust each other, set secret_per_subscriber "
+          + "(--push-secret-per-subscriber)."),
   PUSH_ADDRESS_NOT_ALLOWED("push_address_not_allowed", true, true,
       "This node may not push to the subscriber's address, so its jobs will fail. Add "
           + "the address to --push-allow on every node."),
