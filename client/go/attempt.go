@@ -98,6 +98,7 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 	output := a.job.end()
 	verdict, request := a.flow.overrule(a.storeLastRows(verdict))
 	if verdict.outcome == Done && a.endedEarly() == nil {
+		a.job.isDone.Store(true)
 		verdict, request = a.complete(verdict, output, request), nil
 		if verdict.outcome == Done {
 			return verdict

@@ -40,6 +40,7 @@ func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOp
 }
 
 func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
+	j.warnIfDone("a follow-up")
 	err := j.checkOutsideStep(ctx)
 	if err != nil {
 		return err

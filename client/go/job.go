@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -57,6 +58,7 @@ type RawJob struct {
 	mu     sync.Mutex
 	output output
 	ended  bool
+	isDone atomic.Bool // Its handler has succeeded.
 }
 
 // output is what a handler has produced.
@@ -150,6 +152,7 @@ func (j *RawJob) Log(text string) {
 // record says why the result is lost. But a channel or an iterator in the value stands for
 // unfinished work, so it fails the job.
 func (j *RawJob) SetResult(value any) {
+	j.warnIfDone("a result")
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.output.result = value
@@ -166,6 +169,7 @@ func (j *RawJob) Result() any {
 // negative fraction or NaN means none. It does not block: the server gets the latest report about
 // once a second.
 func (j *RawJob) Progress(fraction float64, text string) {
+	j.warnIfDone("progress")
 	progress := &pb.JobProgress{Text: cut(text, limits.ProgressTextBytesMax)}
 	if fraction >= 0 {
 		progress.Fraction = proto.Float64(min(fraction, 1))

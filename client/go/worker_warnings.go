@@ -58,6 +58,14 @@ func (c *collector) warnOfAttempts(queue *pb.Queue, err error) {
 	}
 }
 
+// warnIfDone finds a goroutine that has outlived its handler, and still uses the job.
+func (j *RawJob) warnIfDone(what string) {
+	if j.isDone.Load() {
+		j.client.warn(j.Queue, newWarning(warnings.WorkLeftRunning,
+			"Job %d reported %s after its end.", j.ID, what))
+	}
+}
+
 // A handlerPlace says where a handler runs. Its zero value is its key in the handler's context.
 type handlerPlace struct {
 	w     *Worker

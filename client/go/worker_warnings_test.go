@@ -81,6 +81,28 @@ func TestMiddlewareThatSwallowsAnErrorWarns(t *testing.T) {
 	equal(t, warnings(func(ctx context.Context, next nextFunc) error { return next(ctx) }), 0)
 }
 
+func TestUseOfAJobThatIsDoneWarns(t *testing.T) {
+	node := start(t)
+	for _, use := range []func(*intJob){
+		func(j *intJob) { j.Progress(0.5, "") },
+		func(j *intJob) { j.SetResult(1) },
+		func(j *intJob) { _ = j.FollowUp(t.Context(), "next", 1) },
+	} {
+		for want, end := range []error{holdfast.Bury(errors.New("no")), nil} {
+			f, log := node.logged()
+			var kept *intJob
+			_, _ = f.outcome("q", 1, workerOptions{}, func(_ context.Context, j *intJob) error {
+				kept = j
+				use(j)
+				return end
+			})
+			equal(t, log.count("[work_left_running]"), 0)
+			use(kept)
+			equal(t, log.count("[work_left_running]"), want)
+		}
+	}
+}
+
 func TestSnoozeWarnsOnlyAfterTheTimeout(t *testing.T) {
 	const code = "snooze_after_timeout"
 	f, snooze := start(t), holdfast.Snooze(time.Hour)

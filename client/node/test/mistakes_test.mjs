@@ -148,6 +148,23 @@ test('a number that looks like seconds is rejected before anything is added', as
   for (const ttl of ['600ms', 0, 5_000]) await hf.enqueue('q', 1, { ttl, delay: 5 });
 });
 
+test('a lease or an interval that looks like seconds is rejected', async () => {
+  const hf = new FakeHoldfast({ warnings: 'error' });
+  await hf.enqueue('q', 1, { lease: '30ms' });
+  const [job] = await hf.reserve('q', { lease: 30_000 });
+  for (const call of [
+    () => hf.enqueue('q', 2, { lease: 30 }),
+    () => hf.updateQueue('q', { defaultLease: 300 }),
+    () => hf.reserve('q', { lease: 30 }),
+    () => hf.touch(job, 120),
+    () => hf.putSchedule('q', 'tick', 1, { every: 3_600 }),
+    async () => new Worker(hf, 'q', noop, { lease: 30 }),
+  ]) {
+    await assert.rejects(call, rejection('tiny_duration'), `${call}`);
+  }
+  await hf.putSchedule('q', 'tick', 1, { every: 5_000 });
+});
+
 test('a warning about a follow-up never rejects the completion', async (t) => {
   const logged = collectWarnings(t);
   const hf = await runOne((job) => job.followUp('second', 1, { ttl: 600 }));

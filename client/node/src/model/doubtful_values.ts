@@ -13,17 +13,25 @@ function checkSpan(name: string, ms: number, minMs: number, queue: string, warn:
   }
 }
 
+type Spans = {
+  [name in 'ttl' | 'keepFinished' | 'dedupWindow' | 'lease' | 'defaultLease' | 'every']?:
+    Span | undefined;
+};
+
 /**
- * Checks the durations that lose a job, a record or a key without any error if they are too short.
+ * Checks the durations that silently lose or repeat work if they are too short.
  * @internal
  */
 export function checkSpans(
-  { ttl, keepFinished, dedupWindow }: { ttl?: Span; keepFinished?: Span; dedupWindow?: Span },
+  { ttl, keepFinished, dedupWindow, lease, defaultLease, every }: Spans,
   queue: string,
   warn: Warn,
 ): void {
   if (typeof ttl === 'number') checkSpan('ttl', ttl, 1_000, queue, warn);
   if (typeof keepFinished === 'number') checkSpan('keepFinished', keepFinished, 1_000, queue, warn);
+  if (typeof lease === 'number') checkSpan('lease', lease, 1_000, queue, warn);
+  if (typeof defaultLease === 'number') checkSpan('defaultLease', defaultLease, 1_000, queue, warn);
+  if (typeof every === 'number') checkSpan('every', every, 0, queue, warn);
   // A throttle may well last less than a second.
   if (typeof dedupWindow === 'number') checkSpan('dedupWindow', dedupWindow, 0, queue, warn);
 }

@@ -4,7 +4,7 @@ import { type Backoff, RetryRules } from './backoff';
 import type { ChildLimits } from './child/child';
 import { ChildPool } from './child/child_pool';
 import type { Client } from '../client/client';
-import { checkMaxAttempts, toMaxAttempts } from '../model/doubtful_values';
+import { checkMaxAttempts, checkSpans, toMaxAttempts } from '../model/doubtful_values';
 import { type Span, toMs } from '../model/duration';
 import { type HoldfastEvent, guarded } from '../job/events';
 import { WORKER_HINTS } from '../model/foreign_options';
@@ -209,6 +209,7 @@ export function toLanes(
   const isMany = handler instanceof ForManyJobs;
   const options = (isMany ? JOBS_OPTIONS : OPTIONS).read(given);
   const limits = toChildLimits(options);
+  checkSpans({ lease: options.lease }, '', client.giveWarning);
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   const report = onEvent === undefined ? client.report : guarded(onEvent);
   const common = {

@@ -87,6 +87,7 @@ class HandlerWatch:
         self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self._has_skipped_branch = False
+        self._is_done = False
         self._errors: set[weakref.ref[BaseException]] = set()
 
     def begin(self, handler: object) -> None:
@@ -116,6 +117,7 @@ class HandlerWatch:
 
     def job_done(self, *, skipped: bool, swallowed: str) -> None:
         """swallowed: the type of an exception that middleware has caught, or ""."""
+        self._is_done = True
         if swallowed and not skipped:
             self._warnings.warn("error_swallowed", self._queue, f"The error was {swallowed}.")
         for task, (path, line) in self._tasks.copy().items():
@@ -124,6 +126,11 @@ class HandlerWatch:
                 code = "skip_in_branch" if in_branch else "work_left_running"
                 self._warnings.warn(code, self._queue, f"A task from {path}:{line} has not ended.")
                 return
+
+    def note_late(self, what: str) -> None:
+        """The job was used after its end, which reveals work on threads too."""
+        if self._is_done:
+            self.warn("work_left_running", f"A job reported {what} after its end.")
 
     def note_task(self, task: asyncio.Task[Any], caller: FrameType | None) -> None:
         frame = None if self.handler is None else _creator(caller)

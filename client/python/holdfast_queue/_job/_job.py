@@ -195,6 +195,8 @@ class Job(Generic[J]):
         own limit for bodies.
         """
         if self._ended:
+            if self._watch is not None:  # A thread pool would hide the exception.
+                self._watch.note_late("a follow-up")
             raise RuntimeError(f"the handler of {self!r} has ended: it is too late for a follow-up")
         if self._flow is not None:
             self._flow.run.check_outside_step("job.follow_up")
@@ -452,6 +454,8 @@ class Job(Generic[J]):
         """
         reported = to_reported(fraction, text)
         if self._ended:
+            if self._watch is not None:
+                self._watch.note_late("progress")
             return
         self._progress = reported
         if self._report is not None:

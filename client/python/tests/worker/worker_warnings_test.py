@@ -91,6 +91,24 @@ class TasksTest(WarningsTest):
         self.attempt(forgets, processes=True)
         self.expect_codes("work_left_running", "work_left_running")
 
+    def test_a_job_that_is_used_after_it_is_done(self) -> None:
+        jobs: list[Job] = []
+
+        def gives_up(job: Job) -> None:
+            jobs.append(job)
+            raise Bury("no")
+
+        self.attempt(gives_up, "buried")
+        jobs.pop().progress(0.5)
+        self.attempt(lambda job: job.progress(0.5) or jobs.append(job))
+        self.expect_codes()
+        jobs.pop().progress(0.5)
+        self.expect_codes("work_left_running")
+        self.queue += ".follow-up"
+        self.attempt(jobs.append)
+        self.assertRaises(RuntimeError, jobs.pop().follow_up, "next", 1)
+        self.expect_codes("work_left_running", "work_left_running")
+
     def test_the_program_keeps_control_of_its_loop(self) -> None:
         def plain(loop: Any, work: Any, **options: Any) -> Any:
             return asyncio.Task(work, loop=loop, **options)

@@ -6,6 +6,7 @@ import { Cancellation } from '../../job/cancellation';
 import { Job } from '../../job/job';
 import { type Lease, failureOf, leasesOf, nameFor } from '../../job/lease_argument';
 import { Pacer, type Reporter } from '../../job/progress';
+import { checkSpans } from '../../model/doubtful_values';
 import { type Span, optionalDuration, toMs } from '../../model/duration';
 import { type HoldfastError, fromStatus } from '../../model/errors';
 import { type FollowUp, append, resultBeside, toFollowUp } from '../../model/follow_ups';
@@ -190,6 +191,7 @@ export async function reserve<T>(
     worker: identity(),
   };
   const waitMs = toMs(wait ?? 0, 'wait');
+  checkSpans({ lease }, request.queues[0] ?? '', client.giveWarning);
   const { jobs = [] } = await client.service.call('reserve', request, { waitMs });
   return jobs.map((message) => {
     const job = new Job<T>(message, new Cancellation(), client);
@@ -273,6 +275,7 @@ export async function release(
 export async function touch(client: Caller, lease: Lease, length?: Span): Promise<void> {
   const request = { ...leasesOf(lease), lease: optionalDuration(length, 'lease') };
   const leaseMs = toMs(length ?? 0, 'lease');
+  checkSpans({ lease: length }, '', client.giveWarning);
   if (leaseMs <= LEASE_MS_MAX) await (lease as Partial<Job>).reporter?.extend(leaseMs);
   const { results } = await client.service.call('touch', request);
   throwFirst(results);
