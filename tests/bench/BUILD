@@ -6,6 +6,8 @@ package(
     default_visibility = ["//visibility:public"],
 )
 
+exports_files(["libraries.md"])
+
 holdfast_package(
     spare_units = 1,
     deps = [
@@ -51,6 +53,7 @@ cc_binary(
         "//tests/support",
         "@absl",
         "@cli11",
+        "@nlohmann_json//:json",
     ],
 )
 

@@ -1,4 +1,4 @@
-// failover_measurement --binary HOLDFAST [--tries N] [--only NAME,...] [--each]
+// failover_measurement --binary HOLDFAST [--tries N] [--only NAME,...] [--each] [--json FILE]
 //
 // How long a queue stands still when the node that leads most shards goes: three nodes, each in a
 // network namespace of its own, and clients of the C++ library with 64 unary enqueues in flight. A
@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <fstream>
 #include <functional>
 #include <iostream>
 #include <memory>
@@ -26,6 +27,7 @@
 #include "absl/time/time.h"
 #include "base/status_macros.h"
 #include "client/client.h"
+#include "nlohmann/json.hpp"
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/support/process.h"
@@ -84,6 +86,11 @@ class Acknowledgements {
       if (gap.length > longest.length) longest = gap;
     }
     return longest;
+  }
+  bool AllSince(absl::Time time) const {
+    const absl::MutexLock lock(&mutex_);
+    return std::all_of(queues_.begin(), queues_.end(),
+                       [time](const Queue& queue) { return queue.last >= time; });
   }
   int errors() const {
     const absl::MutexLock lock(&mutex_);
@@ -183,8 +190,20 @@ std::vector<Scenario> Scenarios() {
   };
 }
 
+// Without this wait, a pause that outlasts the window would be reported as the window's length.
+absl::Status AwaitEveryQueue(Cluster* cluster, const Acknowledgements& acknowledgements) {
+  const absl::Time begin = absl::Now();
+  while (!acknowledgements.AllSince(begin)) {
+    if (absl::Now() - begin > kHealWithin) {
+      return absl::DeadlineExceededError("a queue did not resume after the fault");
+    }
+    RETURN_IF_ERROR(cluster->Rest(absl::Milliseconds(20)));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Measure(Cluster* cluster, const Scenario& scenario, int tries, bool each,
-                     Acknowledgements* acknowledgements) {
+                     Acknowledgements* acknowledgements, nlohmann::json* results) {
   std::vector<double> millis;
   const int errors_before = acknowledgements->errors();
   for (int i = 0; i < tries; ++i) {
@@ -194,6 +213,7 @@ absl::Status Measure(Cluster* cluster, const Scenario& scenario, int tries, bool
     acknowledgements->Begin();
     RETURN_IF_ERROR(cluster->Rest(kBefore));
     RETURN_IF_ERROR(scenario.run(cluster, leader));
+    RETURN_IF_ERROR(AwaitEveryQueue(cluster, *acknowledgements));
     const Acknowledgements::Gap gap = acknowledgements->Longest();
     millis.push_back(absl::ToDoubleMilliseconds(gap.length));
     if (each) {
@@ -206,6 +226,7 @@ absl::Status Measure(Cluster* cluster, const Scenario& scenario, int tries, bool
   }
   std::sort(millis.begin(), millis.end());
   const int errors = acknowledgements->errors() - errors_before;
+  (*results)[scenario.name] = {{"ms", millis}, {"errors", errors}};
   std::cout << absl::StrFormat("%-16s %5d %10.0f %10.0f %10.0f %8d", scenario.name, tries,
                                millis[0], millis[millis.size() / 2], millis.back(), errors);
   if (errors > 0) std::cout << "  last: " << acknowledgements->last_error();
@@ -214,16 +235,20 @@ absl::Status Measure(Cluster* cluster, const Scenario& scenario, int tries, bool
 }
 
 absl::Status Run(const ClusterOptions& options, int tries, bool each,
-                 const std::vector<std::string>& only) {
+                 const std::vector<std::string>& only, const std::string& json_path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<Cluster> cluster, Cluster::Start(options));
   RETURN_IF_ERROR(cluster->AwaitHealthy(kHealWithin));
   Acknowledgements acknowledgements(options.shards);
   const Load load(*cluster, options.shards, &acknowledgements);
   std::cout << absl::StrFormat("%-16s %5s %10s %10s %10s %8s\n", "", "tries", "least ms",
                                "median ms", "worst ms", "errors");
+  nlohmann::json results = nlohmann::json::object();
   for (const Scenario& scenario : Scenarios()) {
     if (!only.empty() && std::find(only.begin(), only.end(), scenario.name) == only.end()) continue;
-    RETURN_IF_ERROR(Measure(cluster.get(), scenario, tries, each, &acknowledgements));
+    RETURN_IF_ERROR(Measure(cluster.get(), scenario, tries, each, &acknowledgements, &results));
+  }
+  if (!json_path.empty() && !(std::ofstream(json_path) << results << std::endl)) {
+    return absl::UnavailableError(absl::StrCat("could not write ", json_path));
   }
   return absl::OkStatus();
 }
@@ -237,18 +262,20 @@ int main(int argc, char** argv) {
   int tries = 20;
   bool each = false;
   std::vector<std::string> only;
+  std::string json_path;
   CLI::App app("Measures how long queues stand still when the leader of most shards goes.");
   app.add_option("--binary", options.binary, "the holdfast binary")->required();
   app.add_option("--tries", tries, "of each")->check(CLI::Range(1, 1000));
   app.add_flag("--each", each, "print each try, and when its longest wait began");
   app.add_option("--only", only, "nothing, kill -9, SIGSTOP, cut off, rolling restart")
       ->delimiter(',');
+  app.add_option("--json", json_path, "also write the pause of each try to this file");
   CLI11_PARSE(app, argc, argv);
   const absl::Status entered = holdfast::testing::EnterSandbox();
   const holdfast::testing::TemporaryDirectory directory;
   options.directory = directory.path();
   const absl::Status status =
-      entered.ok() ? holdfast::testing::Run(options, tries, each, only) : entered;
+      entered.ok() ? holdfast::testing::Run(options, tries, each, only, json_path) : entered;
   if (status.ok()) return 0;
   std::cerr << status << std::endl;
   return 2;

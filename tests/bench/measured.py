@@ -15,7 +15,7 @@ MIB = 1 << 20
 OWN_CALLS = ("--connections", 4)
 
 
-def build(*targets):
+def build(*targets: str) -> list[pathlib.Path]:
     """Builds optimised programs; their paths, in order."""
     subprocess.run(["bazel", "build", "--config=opt", *targets], cwd=ROOT, check=True)
     folder = subprocess.run(["bazel", "info", "--config=opt", "bazel-bin"], cwd=ROOT, check=True,

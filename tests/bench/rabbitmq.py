@@ -1,6 +1,7 @@
-"""A cluster of RabbitMQ, of Debian's package, to measure beside ours."""
+"""A cluster of RabbitMQ to measure beside ours."""
 
 import json
+import os
 import pathlib
 import shutil
 import tempfile
@@ -8,8 +9,10 @@ import tempfile
 from tests.bench.measured import Failed, Process, output
 from tests.harness.ports import accepts, reserve_port
 
-SERVER = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
-CONTROL = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmqctl")
+# Not from the PATH, where Debian has wrappers that change the user.
+SCRIPTS = pathlib.Path(os.environ.get("RABBITMQ_SCRIPTS_DIR", "/usr/lib/rabbitmq/bin"))
+SERVER = SCRIPTS / "rabbitmq-server"
+CONTROL = SCRIPTS / "rabbitmqctl"
 WARM_UP_JOBS = 2000
 
 

@@ -7,9 +7,12 @@ import unittest
 _TABLES = ("library", "workflows")  # by their first column
 
 
+def read(path: str) -> str:
+    return re.sub("<!--.*?-->", "", pathlib.Path(path).read_text(encoding="utf-8"))
+
+
 def section(path: str, heading: str) -> str:
-    text = pathlib.Path(path).read_text(encoding="utf-8")
-    return text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return read(path).split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def rows(text: str, first_column: str) -> list[dict[str, str]]:
@@ -46,12 +49,14 @@ class SpeedTest(unittest.TestCase):
     def test_the_least_lead_with_many_jobs_is_the_measured_one(self) -> None:
         least = min(float(cell) for cells in ratios(self.manual, "library").values()
                     for load, cell in cells.items() if "64" in load)
-        self.assertIn(f"at least {int(least)} times", self.readme)
+        [shown] = re.findall(r"at least ([\d.]+) times", self.readme)
+        self.assertEqual(float(shown), least)
 
     def test_the_pause_of_a_failover_is_the_measured_one(self) -> None:
-        readme = pathlib.Path("README.md").read_text(encoding="utf-8")
-        [pause] = re.findall(r"pauses for ([\d.]+ s)", readme)
-        self.assertIn(f"The median is {pause} when", section("docs/performance.md", "Failover"))
+        [pause] = re.findall(r"pauses for ([\d.]+ s)", read("README.md"))
+        medians = {row["fault"]: row["median pause"]
+                   for row in rows(section("docs/performance.md", "Failover"), "fault")}
+        self.assertEqual(pause, medians["the node is killed"])
 
 
 if __name__ == "__main__":

@@ -7,14 +7,18 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable
 
 from tests.bench.libraries_load.plan import SUITES, System
 from tests.harness.wait import Failed
 
+FOLDER = pathlib.Path(tempfile.gettempdir(), f"holdfast-libraries-{os.geteuid()}")
 _HERE = pathlib.Path(__file__).resolve().parent
 _GO = _HERE.parents[2] / "tools/go"
 _CONDA = ("redis-server=8.8", "postgresql=18", "nodejs=24")
+_RABBITMQ = "rabbitmq-server=4.2"
+_NATS = "github.com/nats-io/nats-server/v2@v2.14.9"
 # The peers for Go and Java are in go/go.mod and java/pom.xml.
 _NPM = ("bullmq@6.9.0", "ioredis@6.2.0", "@dbos-inc/dbos-sdk@5.3.0",
         "@restatedev/restate-server@1.8.1", "@restatedev/restate-sdk@1.17.2",
@@ -115,9 +119,7 @@ class Cache:
         home, language = self.home(system), SUITES[system.suite].language
         if (home, system.library) in self._installed:
             return
-        _once(self.bin.parent, _CONDA, lambda: _run(
-            self.folder, "micromamba", "create", "-y", "-r", self.folder / "mamba",
-            "-p", self.bin.parent, "--override-channels", "-c", "conda-forge", *_CONDA))
+        self._conda(self.bin.parent, *_CONDA)
         if language != "go":  # Go has its own cache.
             files = _sources(checkout, language) if system.is_ours else {}
             peers = {"node": _NPM, "python": _PIP, "java": (_HERE / "java/pom.xml").read_text()}
@@ -132,6 +134,21 @@ class Cache:
             _run(home, "javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", "lib/*",
                  "Load.java", f"{_java_class(system)}.java")
         self._installed.add((home, system.library))
+
+    def install_servers(self) -> dict[str, str]:
+        """Installs the servers of `peers`. Returns the environment in which it finds them."""
+        rabbitmq, nats = self.folder / "holdfast-rabbitmq", self.folder / "holdfast-nats"
+        self._conda(self.bin.parent, *_CONDA)
+        self._conda(rabbitmq, _RABBITMQ)
+        _once(nats, _NATS, lambda: _run(
+            self.folder, "env", "CGO_ENABLED=0", f"GOBIN={nats}", _GO, "install", _NATS))
+        return {"PATH": f"{nats}:{self.bin}:{rabbitmq}/bin:{os.environ['PATH']}",
+                "RABBITMQ_SCRIPTS_DIR": f"{rabbitmq}/lib/rabbitmq/sbin"}
+
+    def _conda(self, prefix: pathlib.Path, *packages: str) -> None:
+        _once(prefix, packages, lambda: _run(
+            self.folder, "micromamba", "create", "-y", "-r", self.folder / "mamba",
+            "-p", prefix, "--override-channels", "-c", "conda-forge", *packages))
 
     def command(self, system: System) -> list[object]:
         """Starts the system's program in home()."""

@@ -223,13 +223,15 @@ def _last_latencies_ms(log: pathlib.Path, seconds: int) -> list[float]:
 
 def postgres(run: Run) -> Measure:
     programs = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), default=pathlib.Path("/bin"))
+    if found := shutil.which("postgres"):
+        programs = pathlib.Path(found).resolve().parent
     _require(programs / "postgres")
     if run.nodes > 1:
         raise Missing("PostgreSQL is measured on one node only")
     user = []
     if os.geteuid() == 0:  # PostgreSQL does not run as root
-        user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-        shutil.chown(run.folder, "postgres")
+        user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
+        shutil.chown(run.folder, "nobody")
     port, data = reserve_port(), run.folder / "data"
     target = ["-h", "127.0.0.1", "-p", port, "-U", "postgres"]
     output(*user, programs / "initdb", "-A", "trust", "-U", "postgres", data)

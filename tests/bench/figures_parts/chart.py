@@ -2,6 +2,8 @@
 
 import html
 
+from tests.bench.libraries_load.report import shown
+
 _PANEL_WIDTH = 400
 _LABEL_WIDTH = 165
 _BAR_WIDTH_MAX = 165
@@ -22,7 +24,7 @@ def _panel(left: int, top: int, title: str, rates: dict[str, float]) -> list[str
         parts += [
             _text(x - 6, y, name, ' text-anchor="end"'),
             f'<rect x="{x}" y="{y - 12}" width="{width:.0f}" height="14" fill="{color}"/>',
-            _text(x + width + 5, y, f"{round(rate, -2):,.0f}"),
+            _text(x + width + 5, y, shown(rate)),
         ]
     return parts
 
