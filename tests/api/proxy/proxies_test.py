@@ -198,12 +198,16 @@ class Nginx(Case):
 
     def test_service_continues_when_a_node_crashes(self) -> None:
         wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
-        other = self.enterContext(Proxy(self.program, CLUSTER))
+        # Each path gets a proxy that has not noticed the crash.
+        others = {path: self.enterContext(Proxy(self.program, CLUSTER))
+                  for path in ("/3", "/queues/3")}
         lost = CLUSTER.nodes[2]
         lost.kill()
         self.addCleanup(lambda: lost.start().wait_ready())
-        iron = {other.send("/3/projects/p/queues").getresponse().status for _ in range(3)}
-        self.assertEqual(502 in iron, self.program == "nginx", "nginx must not repeat these")
+        for path, other in others.items():
+            iron = {other.send(f"{path}/projects/p/queues").getresponse().status for _ in range(3)}
+            self.assertEqual(502 in iron, self.program == "nginx", f"nginx must not repeat {path}")
+            self.assertNotIn(404, iron)
         for _ in range(3):
             self.proxy.ask("enqueue", self.queue, "grpc")
         # Only the command line retries, so the other protocols wait for the elections.
