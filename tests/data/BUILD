@@ -30,6 +30,7 @@ holdfast_python_test(
         "placed.py",
         "receiver.py",
         "recording.py",
+        "secured.py",
         "standbys.py",
         "//tests/api/contract:helpers",
     ] + glob(["features/*.py"]),

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Iterator
 from typing import Any
 
-from tests.data import placed, standbys
+from tests.data import placed, secured, standbys
 from tests.data.features.table import FEATURES
 from tests.data.json_node import JsonNode
 
@@ -30,12 +30,16 @@ EXEMPT = {
         "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed Job.steps "
         "Job.steps_offset",
     "only in a hand-out": "Job.allows_waits Job.log_micros",
+    "only in the response to a change":
+        "JobGroup.warnings Queue.warnings QueueDefaults.warnings Task.warnings",
+    "only in a node's memory": "Job.log",
     "needs megabytes of steps": "Step.steps_dropped",
     "observed by the node that responds":
         "Job.lease_remaining JobHolder.address JobHolder.worker Queue.activity "
         "QueueCounts.oldest_ready_age Token.last_use_time JOB_OUTCOME_PURGED JOB_OUTCOME_UNKNOWN "
         "GetPushResponse.activities GetPushResponse.progress PushStatus.activity",
-    "never in a response": "RESULT_FORMAT_NONE TaskSpec.origin_scope Step.on_abort",
+    "never in a response":
+        "PUSH_PACE_ADAPTIVE RESULT_FORMAT_NONE TaskSpec.origin_scope Step.on_abort",
     "not allowed in a schedule or a task":
         "JobSpec.envelope JobSpec.run_at JobSpec.typed_attributes JobFilter.outcome",
 }
@@ -52,7 +56,7 @@ def check_gates() -> None:
     gates = {name for name, level in re.findall(r"kLevelOf(\w+)\((\d+)\)", text)
              if int(level) >= FIRST_CHECKED_LEVEL}
     assert gates
-    require("gates", gates.difference(placed.GATES, standbys.GATES,
+    require("gates", gates.difference(placed.GATES, secured.GATES, standbys.GATES,
                                       *(one.GATES for one in FEATURES.values())))
 
 

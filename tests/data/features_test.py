@@ -13,22 +13,27 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import sys
 import unittest
 from unittest import mock
 
-from tests.data import placed, standbys
+from tests.data import placed, secured, standbys
 from tests.data.features.basics import Basics
+from tests.data.features.feature import Notes
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode, Refused, clock_at
 from tests.data.receiver import receiving
 from tests.data.recording import unpack
+from tests.harness.node import Node
 from tests.harness.process import run, temporary_folder
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve())
 RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
 DATA = pathlib.Path("tests/data")
 CHECKS_AT_ONCE = 16
+# These have no jobs or options, so a node forgets them within a minute, even during a listing.
+IDLE_QUEUES = re.compile(r"\w+\.(cancels-roots|limits|parts|strict-task|turns-\d+)")
 # These levels have standbys and an encrypted backup.
 FROM_LEVEL_7 = [path.name for path in DATA.glob("level*") if int(path.name[len("level"):]) >= 7]
 
@@ -117,8 +122,12 @@ class Case(unittest.TestCase):
     def assert_contents(self, node, contents, restored=False):
         # A node pushes some jobs as soon as it starts, and a restored one ends the cancelled jobs.
         changing = (".busy-", ".cancels") if restored else (".busy-",)
-        self.assertEqual(
-            differences(without(contents, *changing), without(node.contents(), *changing)), [])
+        now = node.wait_until(node.contents, "the contents", ignore=Refused)
+        was = without(contents, *changing)
+        for name in was["queues"].keys() - now["queues"].keys():
+            if IDLE_QUEUES.fullmatch(name) and not was["jobs"][name]:
+                del was["queues"][name], was["jobs"][name]
+        self.assertEqual(differences(was, without(now, *changing)), [])
 
     def check_features(self, node, known, method="check", restored=False):
         """Checks the stored state that no list shows, and that the work goes on."""
@@ -380,6 +389,45 @@ class Standbys(Case):
             self.check_takes_over(folder, known, folder / "recovered")
 
         self.for_each_level("standbys", check)
+
+
+class Secured(Case):
+    """No start has --auth, so only the recorded files can close the node."""
+
+    def assert_stops(self, node: Node, why: str) -> None:
+        self.stack.callback(node.close)
+        self.assertEqual(node.wait(), 1)
+        self.assertIn(why, node.log_tail())
+
+    def check_stays_closed(self, data: pathlib.Path, known: Notes) -> None:
+        (data / "clock.json").unlink(missing_ok=True)
+        clock = clock_at(known["time"] + 10)
+        start = functools.partial(secured.start, self.stack, BINARY, data, clock)
+        self.assert_stops(start(), "requires client certificates")
+        node = start(tls_client_auth="required").wait_ready()
+        self.assertIn("token", node.cli("reserve", secured.QUEUE, codes=range(1, 256)).stderr)
+        node.client_env["HOLDFAST_TOKEN"] = known["admin_token"]
+        self.assertIn(secured.BODY, node.cli("reserve", secured.QUEUE).stdout)
+        node.stop()
+        self.assertEqual(secured.required(data), secured.SAFEGUARDS)
+        self.assert_stops(Node(BINARY, data_dir=data, env=clock), "requires TLS")
+
+    def test_either_file_keeps_the_node_closed(self) -> None:
+        def check(folder: pathlib.Path, known: Notes, lost: str) -> None:
+            (folder / "node" / lost).unlink()
+            self.check_stays_closed(folder / "node", known)
+
+        for lost in ("security.json", "state/SECURITY"):
+            with self.subTest(lost=lost):
+                self.for_each_level("secured", functools.partial(check, lost=lost))
+
+    def test_restored_node_is_closed(self) -> None:
+        def check(folder: pathlib.Path, known: Notes) -> None:
+            run(BINARY, "backup", "restore", folder / "backup", "--data-dir", folder / "restored",
+                env=clock_at(known["time"] + 2))
+            self.check_stays_closed(folder / "restored", known)
+
+        self.for_each_level("secured", check)
 
 
 if __name__ == "__main__":

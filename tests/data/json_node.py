@@ -98,7 +98,10 @@ class JsonNode(Node):
 
 def _stored(value: Any, name: str = "") -> Any:
     if isinstance(value, dict):
-        return {key: _stored(item, key) for key, item in value.items() if key not in _NOT_STORED}
+        # A hold moves a push's due_time, and only the leader's memory has the hold.
+        is_held = "hold_end_time" in value.get("activity", ())
+        return {key: _stored(item, key) for key, item in value.items()
+                if key not in _NOT_STORED and not (is_held and key == "due_time")}
     if isinstance(value, list):
         return [_stored(item) for item in value]
     if name == "body" and len(value) > _BODY_CHARS_MAX:

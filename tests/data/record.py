@@ -22,6 +22,7 @@ from tests.data.record_features import (
     record_backlog,
     record_features,
     record_placed,
+    record_secured,
     record_standbys,
 )
 from tests.data.recording import (
@@ -242,8 +243,8 @@ def main() -> None:
     binary, out = sys.argv[1], pathlib.Path(sys.argv[2])
     if out.exists():
         sys.exit(f"{out} exists, and the recording of a released level never changes")
-    records = (record_features, record_backlog, record_placed, record_standbys, record_cluster,
-               record_killed, record_beanstalkd)
+    records = (record_features, record_backlog, record_placed, record_standbys, record_secured,
+               record_cluster, record_killed, record_beanstalkd)
     with tempfile.TemporaryDirectory(prefix="holdfast-recording-") as recording:
         for record in records:
             with tempfile.TemporaryDirectory(prefix="holdfast-record-") as data:

@@ -11,7 +11,7 @@ import re
 import time
 from typing import Any
 
-from tests.data import completeness, placed, standbys
+from tests.data import completeness, placed, secured, standbys
 from tests.data.features.basics import Basics
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode
@@ -98,3 +98,17 @@ def record_standbys(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
         standbys.fail_over_copies(stack, binary, data)
     pack(data, [*(node.data.name for node in nodes), "recovered", "fenced"],
          out / "standbys.tar.xz")
+
+
+def record_secured(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
+    with contextlib.ExitStack() as stack:
+        node = secured.start(stack, binary, data / "node", {}, shards=1, auth="required",
+                             tls_client_auth="required").wait_ready()
+        token = node.cli("token", "create", "admin", "--allow", "admin", "--data-dir",
+                         node.data).stdout.strip()
+        node.client_env["HOLDFAST_TOKEN"] = token
+        node.cli("enqueue", secured.QUEUE, secured.BODY)
+        node.wait_until(lambda: secured.required(node.data) == secured.SAFEGUARDS)
+        node.cli("backup", "create", data / "backup")
+        write_json(out / "secured.json", {"admin_token": token, "time": time.time()})
+    pack(data, ["node", "backup"], out / "secured.tar.xz")

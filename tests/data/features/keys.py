@@ -1,6 +1,8 @@
 """Dedup keys without a scope."""
 
-from tests.data.features.feature import YEARS, Feature, Notes, expect, job
+from typing import Any
+
+from tests.data.features.feature import DAY, YEARS, Feature, Notes, expect, job
 
 
 class NamingKeys(Feature):
@@ -21,3 +23,27 @@ class NamingKeys(Feature):
 
     def check_a_year_later(self, notes: Notes) -> None:
         self.check(notes)
+
+
+class ScheduledKeys(Feature):
+    """A schedule whose key names each job also after the key's window."""
+
+    GATES = ("NamingKeys",)
+
+    def fill(self) -> Notes:
+        self._call("Put", timing={"every": DAY},
+                   job=job("tick", dedup_key="k", dedup_window="0.001s"))
+        self._call("Pause")
+        return {}
+
+    def check(self, notes: Notes) -> None:
+        self._call("Run")
+        job_id = self._reserve("named-ticks", lease="0.002s")["job_id"]
+        # The lease outlasts the window.
+        self._node.wait_until(lambda: self._peek(job_id)["state"] != "JOB_STATE_RESERVED")
+        key = {"queue": self._name("named-ticks"), "dedup_key": "k"}
+        expect(self._node.call("DeleteJobs", key=key)["results"][0]["job_id"], job_id)
+
+    def _call(self, method: str, **request: Any) -> None:
+        self._node.call(f"Schedules/{method}Schedule", queue=self._name("named-ticks"),
+                        name="daily", **request)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.data.features.feature import DAY, Feature, Notes, bodies, expect, job
+from tests.data.features.feature import DAY, YEARS, Feature, Notes, bodies, expect, job
 
 
 class GroupOverrides(Feature):
@@ -40,3 +40,39 @@ class GroupOverrides(Feature):
     def _override(self, queue: str, group: str, **overrides: Any) -> None:
         self._node.call("UpdateGroup", queue=self._name(queue), group=group, overrides=overrides,
                         update_mask=",".join(overrides))
+
+
+class GroupCaps(Feature):
+    """A queue allows each group two jobs, but one group three, and one any number."""
+
+    GATES = ("GroupCaps",)
+
+    def fill(self) -> Notes:
+        self._set("caps", group_max_jobs=2)
+        for group, max_jobs in (("wide", 3), ("unlimited", 0)):
+            self._node.call("UpdateGroup", queue=self._name("caps"), group=group,
+                            overrides={"max_jobs": max_jobs})
+        self._enqueue("caps", job("buried", group="full", buried=True),
+                      job("delayed", group="wide", delay=YEARS))
+        expect(self._offer("full", request_id=self._name("caps")), 1)
+        return {"running": self._reserve("caps")}
+
+    def check(self, notes: Notes) -> None:
+        expect(self._offer("full"), 0)
+        expect(self._offer("full", request_id=self._name("caps")), 1)  # the remembered response
+        self._settle("Delete", self._held("caps", notes["running"]))
+        self._expect_room(full=1, new=2, wide=2, unlimited=4)
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        self._expect_room(full=0, new=2, wide=2, unlimited=4)
+
+    def _expect_room(self, **room: int) -> None:
+        expect({group: self._offer(group) for group in room}, room)
+
+    def _offer(self, group: str, **request: Any) -> int:
+        """Enqueues four jobs, and returns how many the group has accepted."""
+        results = self._node.call("Enqueue", queue=self._name("caps"),
+                                  jobs=[job(group, group=group)] * 4, **request)["results"]
+        errors = [str(result["error"]) for result in results if result.get("error")]
+        assert all("QUEUE_FULL_JOBS" in error and "group" in error for error in errors), errors
+        return len(results) - len(errors)

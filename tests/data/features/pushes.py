@@ -31,7 +31,7 @@ def expect_signatures(push: Push, *keys: bytes) -> None:
         for key in keys})
 
 
-class _PushFeature(Feature):
+class PushFeature(Feature):
     def _path(self, status: str, name: str) -> str:
         return f"/{status}/{self._name(name)}"
 
@@ -43,7 +43,7 @@ class _PushFeature(Feature):
         return self._receiver.first(self._path(status, name))
 
 
-class Pushes(_PushFeature):
+class Pushes(PushFeature):
     """A node repeats a push as soon as it starts, so two queues have "busy" in their names."""
 
     GATES = ("Push",)
@@ -119,7 +119,7 @@ class Pushes(_PushFeature):
         expect_signatures(self._first("500", "push"), NEW_KEY)
 
 
-class PushOptions(_PushFeature):
+class PushOptions(PushFeature):
     """A job that one subscriber has rejected for good, one awaits, and one does not want."""
 
     GATES = ("PushFilters", "PushOptions")

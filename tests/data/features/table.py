@@ -1,6 +1,7 @@
 """The features that a recording has besides those of basics.py."""
 
 from tests.data.features import (
+    edits,
     groups,
     history,
     keys,
@@ -9,9 +10,11 @@ from tests.data.features import (
     pending,
     protocols,
     pushes,
+    rejections,
     requests,
     steps,
     ties,
+    topics,
     waits,
     workflows,
     yielding,
@@ -27,7 +30,9 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     ties.StrictBatches, ties.WaitingCancels, limits.Limits, yielding.Yielding, requests.Slots,
     overrides.GroupOverrides, protocols.EarlierHandles, protocols.Retiming, pushes.PushOptions,
     steps.Workflows, workflows.OrderedLetters, keys.NamingKeys, waits.Waits, waits.Cleanups,
-    pending.Pending)}
+    pending.Pending, edits.Edits, keys.ScheduledKeys, overrides.GroupCaps, rejections.Rejections,
+    topics.FixedPace, topics.HeldPushes, topics.OrderedCopies, topics.PushReceipts,
+    topics.SubscriberCreators, waits.Interventions)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")

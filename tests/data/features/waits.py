@@ -137,3 +137,37 @@ class Cleanups(_Replaying):
 
     def check_a_year_later(self, notes: Notes) -> None:
         expect((bodies([self._next("cancels-undos")]), self._take("undos")), (["undo"], []))
+
+
+class Interventions(_Replaying):
+    """A job that a message has created, a child of a running job, and kicks of sleeps and steps."""
+
+    def _add_to_cart(self, item: str) -> Any:
+        return self._node.call("SendMessage", key={"queue": self._name("carts"), "dedup_key": "k"},
+                               name=item, or_enqueue=job("cart"))
+
+    def fill(self) -> Notes:
+        running = self._begin("starters")["lease"]
+        self._node.call("AddSteps", lease=running, children=[self._child("early", "started")])
+        self._wait_for_ready("started", 1)
+
+        for queue, wakes in (("asleep", False), ("awake", True)):
+            self._suspend(self._begin(queue), row("SLEEP", "nap", delay=DAY), delay=DAY)
+            self._node.call("Kick", queue=self._name(queue), max_jobs=1, include_sleeping=wakes)
+
+        failed = self._begin("repeated")
+        self._settle("Complete", failed["lease"], mode="COMPLETE_MODE_BURY", failure=FAILURE,
+                     steps=[row("ERROR", "charge", failure=FAILURE)])
+        self._node.call("KickJobs", job_ids=[failed["id"]], steps=["charge"])
+        return {"cart": self._add_to_cart("tea")["job_id"], "starter": running["job_id"]}
+
+    def check(self, notes: Notes) -> None:
+        expect(self._add_to_cart("milk")["job_id"], notes["cart"])
+        expect(self._rows(self._resume("carts")["id"]), ["MESSAGE tea", "MESSAGE milk"])
+        self._settle("Complete", self._reserve("started"))
+        self._node.wait_until(lambda: self._rows(notes["starter"]) == ["CALL early", "END early"])
+        expect(bodies(self._take("asleep", knows_waits=True) + [self._resume("awake")]), ["awake"])
+        expect(self._rows(self._resume("repeated")["id"]), ["ERROR charge", "RESET charge"])
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        expect(bodies([self._resume("asleep")]), ["asleep"])

@@ -1,0 +1,65 @@
+"""Calls whose clients reject warnings."""
+
+import functools
+import json
+from typing import Any
+
+from tests.data.features.feature import (
+    MONTH,
+    YEARS,
+    Feature,
+    Notes,
+    bodies,
+    expect,
+    expect_refusal,
+    job,
+)
+
+# They are in several shards, so a call that names a job of each begins with a dry run.
+QUEUES = [f"warned-{n}" for n in range(3)]
+
+
+class Rejections(Feature):
+    """The rejected commands are in the log, so a replay must reject them again."""
+
+    GATES = ("Warnings",)
+
+    def fill(self) -> Notes:
+        failed, running = [], []
+        for queue in QUEUES:
+            self._set(queue, group_max_reserved=1, group_failure="GROUP_FAILURE_WAIT")
+            failed += self._enqueue(queue, job("failed", group="f"), batch={"name": "import"})
+            self._settle("Bury", self._reserve(queue))
+            self._call("job_without_group", "Enqueue", queue=self._name(queue),
+                       jobs=[job("running", group="g"), job("next", group="g")])
+            running.append(self._reserve(queue))
+        self._expect_rejections(failed, running)
+        return {"failed": failed, "running": running}
+
+    def check(self, notes: Notes) -> None:
+        running = [self._held(*pair) for pair in zip(QUEUES, notes["running"], strict=True)]
+        self._expect_rejections(notes["failed"], running)
+        for queue, lease in zip(QUEUES, running, strict=True):
+            self._settle("Delete", lease)
+            expect(bodies(self._take(queue)), ["next"])
+        warnings = self._node.call("KickJobs", job_ids=notes["failed"])["warnings"]
+        expect({warning["code"] for warning in warnings}, {"batch_stays_failed"})
+
+    def _expect_rejections(self, failed: list[str], running: list[Any]) -> None:
+        def rejected(code: str, method: str, **request: Any) -> None:
+            expect_refusal("WARNING_REJECTED",
+                           functools.partial(self._call, code, method, **request))
+
+        queue = self._name(QUEUES[0])
+        rejected("job_without_group", "Enqueue", queue=queue, jobs=[job("no group")])
+        rejected("delay_beyond_ttl", "Enqueue", queue=queue,
+                 jobs=[job("too late", group="late", delay=YEARS, ttl=MONTH)])
+        rejected("batch_stays_failed", "Kick", queue=queue, max_jobs=1)
+        rejected("batch_stays_failed", "KickJobs", job_ids=failed)
+        rejected("cancel_breaks_order", "DeleteJobs", cancel_reserved=True,
+                 job_ids=[lease["job_id"] for lease in running])
+
+    def _call(self, rejected: str, method: str, **request: Any) -> None:
+        self._node.send("http", "POST", f"/v1/Holdfast/{method}", json.dumps(request), {
+            "Authorization": f"Bearer {self._node.admin_token}",
+            "holdfast-reject-warnings": rejected})

@@ -1,0 +1,34 @@
+"""A node whose cluster requires tokens, TLS and client certificates.
+
+The recording has no certificates or private keys. Each test creates its own.
+"""
+
+import contextlib
+import json
+import pathlib
+from typing import Any
+
+from tests.harness.node import Node
+from tests.harness.process import run
+
+GATES = ("Safeguards",)
+QUEUE, BODY = "secured", "only with a token"
+SAFEGUARDS = {"tokens", "client-certificates", "grpc-tls", "beanstalk-tls", "http-tls", "peer-tls",
+              "sqs-tls"}
+
+
+def start(stack: contextlib.ExitStack, binary: str, data: pathlib.Path, env: dict[str, str],
+          **settings: Any) -> Node:
+    """Starts a node with TLS. Its client has a certificate, but no token."""
+    certs = data.with_name("certs")
+    if not certs.exists():
+        run(binary, "cert", "create", "--dir", certs, "--node", 1, "--client", "app", env=env)
+    node = Node(binary, data_dir=data, tls_dir=certs, env=env, **settings)
+    stack.callback(node.close)
+    node.client_env |= env | {"HOLDFAST_CERT": str(certs / "client-app.pem"),
+                              "HOLDFAST_KEY": str(certs / "client-app.key")}
+    return node
+
+
+def required(data: pathlib.Path) -> set[str]:
+    return set(json.loads((data / "security.json").read_text())["required"])
