@@ -117,7 +117,8 @@ void RunGroupsCommand(CliContext* context, GroupListArguments arguments) {
   std::fflush(stdout);
   if (is_incomplete) {
     std::fputs(
-        "holdfast: there are too many groups to compare them all, so some may be missing: "
+        "holdfast: there are too many groups to compare them all, so some may be missing or "
+        "show too few jobs: "
         "name a queue, or use --prefix\n",
         stderr);
   } else if (has_more) {
@@ -136,8 +137,9 @@ void AddGroupsCommand(CLI::App* queue, CliContext* context) {
   command->add_flag("--all-queues", arguments->all_queues,
                     "Look in every queue that you may inspect");
   command
-      ->add_option("--sort", arguments->sort,
-                   "backlog: the most jobs first; age: the oldest ready job first")
+      ->add_option(
+          "--sort", arguments->sort,
+          "backlog: the most jobs first, summed over the queues; age: the oldest ready job first")
       ->capture_default_str()
       ->check(CLI::IsMember({"name", "backlog", "age"}));
   command->add_option("--prefix", arguments->prefix, "Only groups whose names begin with this");

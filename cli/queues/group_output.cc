@@ -133,6 +133,7 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
   if (shows_overrides) rows.front().emplace_back("OVERRIDES");
   if (queue.empty()) rows.front().insert(rows.front().begin(), "QUEUE");
   std::string reasons;
+  std::string sums_note;
   for (const v1::JobGroup& group : groups) {
     const bool has_job = group.oldest_job_id() != 0;
     const bool waits = group.wait() != v1::GROUP_WAIT_UNSPECIFIED;
@@ -145,13 +146,21 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
     if (shows_overrides) {
       rows.back().push_back(group.has_overrides() ? GroupOverridesText(group.overrides()) : "-");
     }
-    if (queue.empty()) rows.back().insert(rows.back().begin(), Printable(group.queue()));
+    if (queue.empty() && group.queue().empty()) {
+      // A dash would claim that the group waits for nothing, and has no overrides.
+      std::fill(rows.back().end() - (shows_overrides ? 2 : 1), rows.back().end(), "?");
+      rows.back().insert(rows.back().begin(), "(several)");
+      sums_note =
+          "\nTo see a group in each of its queues: holdfast queue groups --all-queues GROUP\n";
+    } else if (queue.empty()) {
+      rows.back().insert(rows.back().begin(), Printable(group.queue()));
+    }
     if (!waits) continue;
     absl::StrAppend(&reasons, "\ngroup ", ShellWord(group.name()),
                     queue.empty() ? " of queue " + ShellWord(group.queue()) : "", " ",
                     GroupWaitText(queue.empty() ? group.queue() : queue, group, now), "\n");
   }
-  return TableText(rows) + reasons;
+  return TableText(rows) + reasons + sums_note;
 }
 
 }  // namespace holdfast

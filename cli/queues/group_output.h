@@ -19,7 +19,7 @@ nlohmann::json JobGroupJson(const v1::JobGroup& group);
 std::string GroupOverridesText(const v1::GroupOverrides& overrides);
 
 // A table. Below it, each group that waits has the reason and the commands that would free it.
-// If `queue` is empty, each group shows its own.
+// If `queue` is empty, each group shows its own. A group without one is a sum over several queues.
 std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
                           absl::Time now);
 

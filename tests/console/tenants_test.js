@@ -146,6 +146,20 @@ function respondWith(method, fields) {
   );
 }
 
+async function backlogIsSummedOverQueues() {
+  await server.enqueue('east', Array(4).fill('x'), { group: 'sum-one' });
+  for (const queue of ['east', 'west'])
+    await server.enqueue(queue, Array(3).fill('x'), { group: 'sum-two' });
+  await user.open('groups', { search: 'sum-' });
+  const first = page.locator('tbody tr').first();
+  await user.sees('sum-two', first);
+  await user.sees(/^6$/, first);
+  assert.equal(await first.getByRole('button').count(), 0);
+  assert.equal(await page.getByText('too old').count(), 0);
+  await user.click('See each queue');
+  await user.sees('6 jobs in 2 queues');
+}
+
 async function partialListsSaySo() {
   const jobs = Array.from({ length: 60 }, (_, i) => ({ group: `t${i}` }));
   await server.call('Holdfast/Enqueue', { queue: 'many', jobs });
@@ -263,6 +277,7 @@ describe('the console with tenants and edits', () => {
   });
   after(() => Promise.all([browser.close(), server.kill()]));
 
+  it('ranks a tenant by its jobs in all queues', backlogIsSummedOverQueues);
   it('changes only the bytes and attributes that were edited', editKeepsUntouchedBytes);
   it('repeats an edit under the same request id', repeatedEditLeavesOneJob);
   it('changes the order of a group only with consent', editAsksBeforeReordering);

@@ -183,6 +183,7 @@ function overridesText({ max_reserved, max_rate, max_jobs, paused }) {
 export const jobsOf = (group) => STATES.reduce((sum, state) => sum + Number(group[state]), 0);
 
 /**
+ * A group without a queue is a sum over several queues.
  * @param {string} [omit] "Group" or "Queue", if all rows have the same one.
  * @returns {Column<{group: Api.JobGroup, wait?: Wait}>[]}
  */
@@ -196,13 +197,19 @@ function columns(omit) {
           ? groupLink(queue, STATES.find((state) => Number(group[state])) ?? 'ready', name)
           : link(href('group', { name }), groupName(name)),
     },
-    { title: 'Queue', kind: 'text named', cell: ({ group }) => queueLink(group.queue) },
+    {
+      title: 'Queue',
+      kind: 'text named',
+      cell: ({ group }) => (group.queue ? queueLink(group.queue) : 'Several'),
+    },
     ...STATES.map((state) => ({
       title: capitalize(state),
       kind: /** @type {const} */ ('number'),
       cell: (/** @type {{group: Api.JobGroup}} */ { group }) => {
         const tone = state === 'buried' ? 'bad' : 'accent';
-        const target = href('queue', { queue: group.queue, state, job_group: group.name });
+        const target = group.queue
+          ? href('queue', { queue: group.queue, state, job_group: group.name })
+          : href('group', { name: group.name });
         const count = Number(group[state]);
         return h('a', { href: target, class: count ? tone : 'muted' }, number(count));
       },
@@ -216,19 +223,23 @@ function columns(omit) {
     {
       title: 'Why it waits',
       kind: 'text',
-      cell: ({ group, wait }) => wait && h('span', { class: wait.tone }, waitText(wait, group)),
+      cell: ({ group, wait }) =>
+        group.queue
+          ? wait && h('span', { class: wait.tone }, waitText(wait, group))
+          : link(href('group', { name: group.name }), 'See each queue'),
     },
     {
       title: 'Actions',
       kind: 'tight',
-      cell: ({ group: { queue, name, overrides }, wait }) => [
-        box(
-          'row',
-          button('Set limits', () => editGroup(queue, name)),
-          groupPauseButton(queue, name, overrides?.paused ? 'Resume' : 'Pause'),
-        ),
-        wait?.actions && box('row', wait.actions),
-      ],
+      cell: ({ group: { queue, name, overrides }, wait }) =>
+        queue && [
+          box(
+            'row',
+            button('Set limits', () => editGroup(queue, name)),
+            groupPauseButton(queue, name, overrides?.paused ? 'Resume' : 'Pause'),
+          ),
+          wait?.actions && box('row', wait.actions),
+        ],
     },
   ];
 }
@@ -273,9 +284,10 @@ async function drawGroups(order) {
     incomplete &&
       banner(
         'warning',
-        'There are too many groups to compare them all, so some may be missing. Type the start of a name, or open the Groups tab of a queue.',
+        'There are too many groups to compare them all, so some may be missing or show too few jobs. Type the start of a name, or open the Groups tab of a queue.',
       ),
     isRanked &&
+      queue &&
       groups.some((group) => !group.queue) &&
       banner('warning', "This list is by name, because the queue's leader is too old to sort it."),
     groupTable(
@@ -314,7 +326,7 @@ export function groupList(params) {
 /** @param {Params} params */
 export function groupsView(params) {
   return [
-    heading('Groups', note('Each row is one group, such as a tenant, in one queue.')),
+    heading('Groups', note('A group holds the jobs of one tenant, for example.')),
     groupList(params),
   ];
 }

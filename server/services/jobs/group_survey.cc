@@ -19,6 +19,7 @@
 #include "server/api/failure.h"
 #include "server/api/message_group.h"
 #include "server/api/validation.h"
+#include "server/services/jobs/backlog_sums.h"
 
 namespace holdfast {
 namespace {
@@ -30,11 +31,12 @@ constexpr uint64_t kSurveyCostOfQuery = 50;
 constexpr uint64_t kSurveyCostOfJob = 5;
 constexpr uint64_t kSurveyCostAtOnceMax = 20'000;
 constexpr uint64_t kSurveyCostMax = 200'000;
+constexpr uint64_t kSummedGroupsTarget = 10'000;
 
 class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
  public:
   GroupSurvey(const GroupSurveyCall& call, GroupListQuery query)
-      : call_(call), query_(std::move(query)) {}
+      : call_(call), query_(std::move(query)), depth_(query_.limit) {}
 
   // A page token has "QUEUE" to continue after that queue, or "QUEUE GROUP" to continue within it.
   void Start() {
@@ -54,18 +56,19 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
   struct Surveyed {
     std::string queue;
     uint64_t jobs = 0;
-    uint64_t cost = 0;
-  };
-  struct Found {
-    std::string queue;
-    JobGroupView view;
+    uint64_t groups = 0;
+    std::string gap = {};  // if set, the only group to ask for
   };
 
   bool is_ranked() const { return query_.order != GroupOrder::kName; }
+  bool is_summed() const {
+    return query_.order == GroupOrder::kBacklog && query_.name.empty() && !query_.only_waiting &&
+           !query_.only_overridden;
+  }
 
   uint64_t CostOf(uint64_t groups) const {
     uint64_t examined = query_.limit;
-    uint64_t read = query_.limit;
+    uint64_t read = depth_;
     if (query_.only_waiting || query_.only_overridden) examined = GroupListQuery::kExaminedMax;
     if (is_ranked()) examined = GroupListQuery::kRankedMax;
     if (query_.order == GroupOrder::kAge) read += GroupListQuery::kSpareCandidates;
@@ -91,14 +94,25 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
       const GroupTotals& totals = *queue.groups;
       if ((query_.only_overridden ? totals.overridden.groups : totals.groups) == 0) continue;
       const uint64_t jobs = std::reduce(std::begin(queue.counts), std::end(queue.counts));
-      queues_.push_back({queue.name, jobs, CostOf(totals.groups)});
+      queues_.push_back({queue.name, jobs, totals.groups});
     }
     rest_ = page.more && !page.queues.empty() ? page.queues.back().name : "";
     if (!is_ranked()) return AskNextQueues();
     if (!rest_.empty() && ++queue_pages_ < kSurveyedQueuePagesMax) return ListQueuesAfter(rest_);
     std::stable_sort(queues_.begin(), queues_.end(),
                      [](const Surveyed& a, const Surveyed& b) { return a.jobs > b.jobs; });
+    if (is_summed() && queues_.size() > 1) depth_ = DepthForSums();
     AskNextQueues();
+  }
+
+  // The largest sum may consist of groups that lead in no queue, so read more than a page of each.
+  uint32_t DepthForSums() const {
+    for (uint32_t depth = kPageSizeMax; depth > query_.limit; depth /= 2) {
+      uint64_t groups = 0;
+      for (const Surveyed& each : queues_) groups += std::min<uint64_t>(each.groups, depth);
+      if (groups <= kSummedGroupsTarget) return depth;
+    }
+    return query_.limit;
   }
 
   // With this, no queue from `next_` on can change the result.
@@ -108,17 +122,17 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
   }
 
   void AskNextQueues() {
-    if (next_ == queues_.size() || HasLargestBacklogs()) return Respond();
+    if (next_ == queues_.size() || HasLargestBacklogs()) return EndPass();
     if (spent_ >= kSurveyCostMax || (!is_ranked() && found_.size() == query_.limit)) {
       rest_ = queues_[next_ - 1].queue;
-      return Respond();
+      return EndPass();
     }
     const size_t begin = next_;
     for (const uint64_t before = spent_;
          next_ < queues_.size() && next_ - begin < kSurveyedAtOnceMax &&
          spent_ - before < kSurveyCostAtOnceMax;
          ++next_) {
-      spent_ += queues_[next_].cost;
+      spent_ += CostOf(queues_[next_].groups);
     }
     const size_t count = next_ - begin;
     pages_.assign(count, {});
@@ -127,6 +141,8 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
     for (size_t i = 0; i < count; ++i) {
       GroupListQuery query = query_;
       query.queue = queues_[begin + i].queue;
+      query.limit = depth_;
+      if (fills_gaps_) query.name = queues_[begin + i].gap;
       if (query.queue == resumed_queue_) query.after = resumed_group_;
       call_.engine->Ask(std::move(query), [self = shared_from_this(), i](GroupListResult page) {
         self->pages_[i] = std::move(page);
@@ -145,6 +161,10 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
         continue;
       }
       if (!page.status.ok()) return call_.call->Finish(FailureOf(page.status).ToGrpc());
+      if (is_summed()) {
+        AddToSums(queues_[begin + i], page);
+        continue;
+      }
       for (JobGroupView& view : page.groups) found_.push_back({queue, std::move(view)});
       if (is_ranked()) {
         is_incomplete_ |= page.more;
@@ -161,8 +181,36 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
     AskNextQueues();
   }
 
+  void AddToSums(const Surveyed& asked, const GroupListResult& page) {
+    is_incomplete_ |= page.more;
+    if (page.groups.empty()) return;
+    if (fills_gaps_) return sums_.FillGap(asked.queue, page.groups.front());
+    const bool is_cut = page.groups.size() == depth_ && asked.groups > depth_;
+    sums_.AddQueue(asked.queue, page.groups, is_cut ? page.groups.back().jobs() : 0);
+  }
+
+  // Sums need a second pass, which looks up the largest groups where the first has not seen them.
+  void EndPass() {
+    if (!is_summed()) return Respond();
+    if (!std::exchange(fills_gaps_, true)) {
+      queues_.clear();
+      for (BacklogSums::Gap& gap : sums_.KeepLargest(query_.limit)) {
+        queues_.push_back(
+            {.queue = std::move(gap.queue), .groups = 1, .gap = std::move(gap.group)});
+      }
+      next_ = 0;
+      spent_ = 0;
+      return AskNextQueues();
+    }
+    BacklogSums::Ranking ranking = sums_.Finish();
+    found_ = std::move(ranking.groups);
+    is_incomplete_ |= !ranking.is_certain;
+    KeepFirstRanks();
+    Respond();
+  }
+
   void KeepFirstRanks() {
-    std::sort(found_.begin(), found_.end(), [this](const Found& a, const Found& b) {
+    std::sort(found_.begin(), found_.end(), [this](const GroupOfQueue& a, const GroupOfQueue& b) {
       const uint64_t of_a = RankOfGroup(a.view, query_.order);
       const uint64_t of_b = RankOfGroup(b.view, query_.order);
       return std::tie(of_a, a.queue, a.view.name) < std::tie(of_b, b.queue, b.view.name);
@@ -172,7 +220,7 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
 
   void Respond() {
     v1::ListGroupsResponse* const response = call_.response;
-    for (const Found& each : found_) {
+    for (const GroupOfQueue& each : found_) {
       v1::JobGroup* const group = response->add_groups();
       FillGroup(each.view, call_.shift, group);
       group->set_queue(each.queue);
@@ -188,6 +236,7 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
 
   const GroupSurveyCall call_;
   GroupListQuery query_;
+  uint32_t depth_;  // the groups to read from each queue
   std::string resumed_queue_;
   std::string resumed_group_;
   int queue_pages_ = 0;
@@ -196,7 +245,9 @@ class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
   uint64_t spent_ = 0;
   std::vector<GroupListResult> pages_;  // of the queries in flight; each writes only its own
   std::atomic<size_t> awaited_ = 0;
-  std::vector<Found> found_;
+  std::vector<GroupOfQueue> found_;  // with sums, empty until the end
+  BacklogSums sums_;
+  bool fills_gaps_ = false;
   std::set<ShardId> missing_;
   std::string rest_;  // where a further page would continue. Empty: nothing is left
   bool is_incomplete_ = false;

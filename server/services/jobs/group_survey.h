@@ -1,6 +1,10 @@
 // ListGroups over all queues. It lists the queues, and then asks those that have groups. So it
 // sees only the queues that the engine lists for the caller.
 //
+// The order by backlog has one row for each name, with the sum over its queues. A list for one
+// name, or with a filter on waits or overrides, keeps a row for each queue, because those differ by
+// queue.
+//
 // Bounds: 10,000 queues, and about as much work as one ordered list of the largest size. Beyond
 // that, a list by name has a page token. An ordered one leaves out the queues with the fewest jobs,
 // and says that it is incomplete.

@@ -59,7 +59,7 @@ class AllQueues(GroupContract):
         while True:
             page = self.call("ListGroups", prefix=self.prefix, page_token=token, **fields)
             self.assertLessEqual(len(page.groups), fields.get("page_size", 100))
-            found += [group.queue[-1] + group.name[-1] for group in page.groups]
+            found += [group.queue[-1:] + group.name[-1] for group in page.groups]
             if not (token := page.next_page_token):
                 return found
 
@@ -77,6 +77,25 @@ class AllQueues(GroupContract):
 
     @promise("GroupOrder", "Ties are ordered by queue, and then by name.")
     def test_orders_cross_queues(self) -> None:
-        self.assertEqual(self.found(order=BACKLOG), ["2b", "0a", "0c", "2a", "3a"])
-        self.assertEqual(self.found(order=BACKLOG, page_size=2), ["2b", "0a"])
+        self.assertEqual(self.found(order=BACKLOG), ["a", "2b", "0c"])
+        self.assertEqual(self.found(order=BACKLOG, page_size=1), ["a"])
+        self.assertEqual(self.found(order=BACKLOG, name=self.prefix + "a"), ["0a", "2a", "3a"])
         self.assertEqual(sorted(self.found(order=AGE)), ["0a", "0c", "2a", "2b", "3a"])
+
+    @promise("ListGroupsResponse.incomplete", "some that belong in the list may be missing")
+    def test_sums_are_exact_or_say_that_they_are_not(self) -> None:
+        def add(queue: int, names: list[str]) -> None:
+            self.call("Enqueue", queue=f"{self.queue}.{queue}",
+                      jobs=[{"group": self.prefix + name} for name in names])
+
+        def top(size: int) -> tuple[list[tuple[str, int]], bool]:
+            page = self.call("ListGroups", prefix=self.prefix, order=BACKLOG, page_size=size)
+            return [(group.name[-1], group.ready) for group in page.groups], page.incomplete
+
+        # These groups hide the job that "a" has in each of the two queues.
+        for queue in 2, 3:
+            add(queue, [f"{queue}-{number}" for number in range(1000)])
+        add(0, ["a"] * 3)
+        self.assertEqual(top(1), ([("a", 7)], False))
+        self.assertEqual(top(2), ([("a", 7), ("b", 3)], False))
+        self.assertEqual(top(3), ([("a", 7), ("b", 3), ("c", 1)], True))
