@@ -461,6 +461,15 @@ groups:
             The group's ready jobs wait until the workflow ends. `holdfast problems` names the job, and
             `holdfast why` shows the child that it waits for. Finish that child, or delete the job.
 
+      - alert: HoldfastGroupFull
+        expr: max by (job, namespace) (holdfast_problems{kind="group_full"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A full group of {{ $labels.job }} rejects new jobs."
+          description: >-
+            `holdfast problems` names the group. Drain it, or raise its limit.
+
       - alert: HoldfastWorkersTooOld
         expr: max by (job, namespace) (holdfast_problems{kind="workers_too_old"}) > 0
         for: 5m

@@ -349,6 +349,8 @@ tests:
       - {series: 'holdfast_problems{job="bad-stuck",kind="worker_stuck"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-batch",kind="batch_open"}', values: '0x29 2x30'}
       - {series: 'holdfast_problems{job="bad-group",kind="group_suspended"}', values: '0x29 2x30'}
+      - {series: 'holdfast_problems{job="bad-full",kind="group_full"}', values: '0x29 2x30'}
+      - {series: 'holdfast_problems{job="good",kind="group_full"}', values: '0x30 1x14'}
       - {series: 'holdfast_problems{job="bad-old",kind="workers_too_old"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="bad-workflow",kind="workflow_stranded"}', values: '0x39 1x20'}
       - {series: 'holdfast_problems{job="good",kind="workflow_stranded"}', values: '0x41 1x3'}
@@ -366,6 +368,7 @@ tests:
           - {labels: '{job="bad-stuck",alertname="HoldfastWorkerStuck"}', value: 1}
           - {labels: '{job="bad-batch",alertname="HoldfastBatchOpen"}', value: 1}
           - {labels: '{job="bad-group",alertname="HoldfastGroupSuspended"}', value: 1}
+          - {labels: '{job="bad-full",alertname="HoldfastGroupFull"}', value: 1}
           - {labels: '{job="bad-old",alertname="HoldfastWorkersTooOld"}', value: 1}
           - {labels: '{job="bad-workflow",alertname="HoldfastWorkflowStranded"}', value: 1}
 

@@ -15,6 +15,8 @@ export function problemLink({ kind, queue }) {
     return link(href('workers', { queue }), 'See workers');
   if (kind === 'queue_groups_stopped' || kind === 'group_suspended')
     return link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See groups');
+  if (kind === 'group_full')
+    return link(href('queue', { queue, tab: 'groups', order: 'backlog' }), 'See groups');
   if (kind === 'schedule_doubtful') return link(href('schedules', { queue }), 'See schedules');
   if (kind === 'outbox_stuck') return link(href('transit', { queue }), 'See jobs in transit');
   if (kind === 'batch_open')

@@ -24,6 +24,7 @@ holdfast_package(
         "inspection/node_queues.h",
         "inspection/transit_calls.h",
         "inspection/workflow_list.h",
+        "problems/full_groups.h",
         "problems/suspended_groups.h",
         "tasks/copying_move.h",
         "tasks/move_calls.h",

@@ -55,6 +55,7 @@ enum class ProblemKind : uint8_t {
   kGroupSuspended,
   kWorkflowStranded,
   kWorkersTooOld,
+  kGroupFull,
   // Findings: see findings.h.
   kNodeOpen,
   kTokenExpiring,
@@ -93,10 +94,10 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"outbox_stuck", Urgency::kWarning},      {"worker_blocked", Urgency::kCritical},
     {"batch_open", Urgency::kWarning},        {"group_suspended", Urgency::kWarning},
     {"workflow_stranded", Urgency::kWarning}, {"workers_too_old", Urgency::kCritical},
-    {"node_open", Urgency::kCritical},        {"token_expiring", Urgency::kWarning},
-    {"log_lines_dropped", Urgency::kWarning}, {"one_disk", Urgency::kWarning},
-    {"voters_split", Urgency::kWarning},      {"standby_removed", Urgency::kNotice},
-    {"file_damaged", Urgency::kCritical},
+    {"group_full", Urgency::kWarning},        {"node_open", Urgency::kCritical},
+    {"token_expiring", Urgency::kWarning},    {"log_lines_dropped", Urgency::kWarning},
+    {"one_disk", Urgency::kWarning},          {"voters_split", Urgency::kWarning},
+    {"standby_removed", Urgency::kNotice},    {"file_damaged", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

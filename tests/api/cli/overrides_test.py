@@ -64,6 +64,20 @@ class OverridesTest(ApplyCase):
         self.assertIn("max-jobs: 2", self.cli("export").stdout)
         self.assertEqual(self.group("reset q a"), {})
 
+    def test_a_full_group_is_a_problem_until_it_has_room(self) -> None:
+        def problems() -> str:
+            return self.cli("problems", codes=[0, 11]).stdout
+
+        self.group("set q own --max-jobs 1")
+        self.group("set q free --max-jobs none")
+        for group, count in ("own", 1), ("plain", 2), ("free", 3), ("small", 1):
+            self.cli("enqueue", "q", "x", "--group", group, "--count", count)
+        wait_until(lambda: "the full group 'own'." in problems())
+        self.cli("queue", "set", "q", "--group-max-jobs", 2)
+        wait_until(lambda: "the full groups 'plain', 'own'." in problems())
+        self.cli("purge", "q")
+        wait_until(lambda: "full group" not in problems())
+
     def test_the_schedule_of_a_full_group_holds_up_no_other(self) -> None:
         self.group("set q full --max-jobs 1")
         for name in "full", "free":
@@ -85,7 +99,9 @@ class OverridesTest(ApplyCase):
         def queues(*flags: str) -> list[str]:
             return [each["queue"] for each in self.ask("queue", "groups", "--all-queues", *flags)]
 
-        self.assertEqual(queues("--sort", "backlog"), ["sms", "pdf", "mail"])
+        self.assertEqual(queues("--sort", "backlog"), ["", "pdf"])
+        self.assertRegex(self.cli("queue", "groups", "--all-queues", "--sort", "backlog").stdout,
+                         r"\n\(several\) +a +4 .*\?\npdf +b +2 ")
         self.assertEqual(queues("a"), ["mail", "sms"])
         self.group("pause sms a")
         paused = self.ask("queue", "group", "pause", "--all-queues", "a")

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -16,6 +17,7 @@
 #include "queue/tables/outbox.h"
 #include "server/api/outcome_table.h"
 #include "server/services/manage/inspection/wall_time.h"
+#include "server/services/manage/problems/full_groups.h"
 #include "server/services/manage/problems/suspended_groups.h"
 #include "server/services/schedule/doubtful_schedules.h"
 #include "server/services/why/transit_causes.h"
@@ -325,19 +327,42 @@ void ProblemFinder::AddOpenBatches(std::span<const ShardId> shards) {
 }
 
 // In a placed cluster, `shards` is one shard.
-void ProblemFinder::AddSuspendedGroups(std::span<const ShardId> shards) {
+void ProblemFinder::AddHeldAndFullGroups(std::span<const ShardId> shards) {
   const auto ask = [&](const Query& query) {
     if (IsStopped()) return QueryResult();
     return std::move((engine_ != nullptr ? engine_->AskAll(std::vector<Query>{query})
                                          : shards_.ask(shards, query))
                          .front());
   };
-  const auto note = [this](const QueueRecord& queue) {
+  FullGroupSearch full;
+  const auto note = [&](const QueueRecord& queue) {
     if (queue.flow->suspended > 0) queues_with_suspended_.push_back(queue.name);
     if (queue.flow->set_aside > 0) set_aside_.emplace_back(queue.name, queue.flow->set_aside);
+    if (groups_.size() >= kQueuesWithHeldGroupsMax) return;
+    std::string message = full.Describe(queue, ask);
+    if (message.empty()) return;
+    groups_.push_back(
+        {.kind = ProblemKind::kGroupFull, .queues = {queue.name}, .message = std::move(message)});
+    FillWallTime(MonotonicTime::Now(), &groups_.back().since);
   };
   for (const SuspendedGroups& held : FindSuspendedGroups(ask, note)) {
     if (groups_.size() < kQueuesWithHeldGroupsMax) groups_.push_back(ProblemOfHeldGroups(held));
+  }
+}
+
+void ProblemFinder::FindGroups(std::span<const ShardId> shards) {
+  // A group does not record when it became full, so keep the time at which this node noticed it.
+  std::map<std::string, google::protobuf::Timestamp> full_since;
+  for (const FoundProblem& known : std::exchange(groups_, {})) {
+    if (known.kind == ProblemKind::kGroupFull) full_since[known.queues.front()] = known.since;
+  }
+  queues_with_suspended_.clear();
+  if (engine_ != nullptr) AddHeldAndFullGroups({});
+  for (const ShardId& shard : shards) AddHeldAndFullGroups({&shard, 1});
+  for (FoundProblem& problem : groups_) {
+    if (problem.kind != ProblemKind::kGroupFull) continue;
+    const auto known = full_since.find(problem.queues.front());
+    if (known != full_since.end()) problem.since = known->second;
   }
 }
 
@@ -391,10 +416,7 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   batches_.clear();
   if (engine_ != nullptr) AddOpenBatches({});
   for (const ShardId& shard : shards) AddOpenBatches({&shard, 1});
-  groups_.clear();
-  queues_with_suspended_.clear();
-  if (engine_ != nullptr) AddSuspendedGroups({});
-  for (const ShardId& shard : shards) AddSuspendedGroups({&shard, 1});
+  FindGroups(shards);
   stopping_.clear();
   if (engine_ != nullptr) AddStoppingJobs({});
   for (const ShardId& shard : shards) AddStoppingJobs({&shard, 1});

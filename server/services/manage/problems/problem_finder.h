@@ -1,7 +1,7 @@
 // Finds the problems that a survey of the queues does not show: stuck or blocked workers of all
 // nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs,
-// stranded workflows, workflows with only old workers, and doubtful schedules. It searches only
-// when asked, on a thread that starts with the first search.
+// full groups, stranded workflows, workflows with only old workers, and doubtful schedules. It
+// searches only when asked, on a thread that starts with the first search.
 //
 // Bounds: a result is reused for a second. Schedules, batches and groups are read for at most 1 %
 // of the time, or once a minute if that is more. Each search has a limit of 1,000 results. It asks
@@ -89,8 +89,9 @@ class ProblemFinder {
   std::vector<DoubtfulSchedule> ReadSchedules(std::span<const ShardId> shards);
   LaneFacts ReadDetails(LaneView lane);
   void AddOpenBatches(std::span<const ShardId> shards);
-  void AddSuspendedGroups(std::span<const ShardId> shards);
+  void AddHeldAndFullGroups(std::span<const ShardId> shards);
   void AddStoppingJobs(std::span<const ShardId> shards);
+  void FindGroups(std::span<const ShardId> shards);
   void FindOldWorkers();
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
   BlockingEngine* details() const { return engine_ != nullptr ? engine_ : shards_.details; }

@@ -300,6 +300,33 @@ TEST(ProblemFinderTest, GroupIsHeldIfItHasReadyJobsBehindAnHourOldSuspension) {
                 "has been suspended for over an hour. Run: holdfast why 2"});
 }
 
+TEST(ProblemFinderTest, GroupsAreReadOnlyWhereOneCanBeFull) {
+  FakeEngine engine;
+  engine.on_query = [](const Query& query) {
+    QueryResult result;
+    if (std::holds_alternative<QueueListQuery>(query)) {
+      for (const uint64_t cap : {0u, 2u, 9u}) {
+        QueueRecord& queue = result.queues.emplace_back();
+        queue.name = "q" + std::to_string(cap);
+        queue.counts[0] = 8;
+        queue.options.group_max_jobs = cap;
+        queue.groups.Mutable().groups = 4;
+      }
+    } else if (const auto* const list = std::get_if<GroupListQuery>(&query)) {
+      EXPECT_EQ(list->queue, "q2");
+      for (const char* name : {"a", "b", "c", "d"}) {
+        result.groups.push_back({.name = name, .counts = {2}});
+      }
+    }
+    return result;
+  };
+  BlockingEngine blocking(&engine);
+  EXPECT_EQ(
+      LinesOfProblems(ProblemFinder(&blocking, NoWorkerTrouble)),
+      std::vector<std::string>{"group_full q2: queue 'q2' rejects new jobs for the full groups "
+                               "'a', 'b', 'c' and others. Run: holdfast why q2"});
+}
+
 TEST(ProblemFinderTest, SlowSearchDoesNotHoldUpItsCaller) {
   OldSchedules engine;
   BlockingEngine blocking(&engine);
