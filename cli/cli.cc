@@ -115,7 +115,10 @@ bool IsCommand(CLI::App& app, const std::string& name) {
 void PrintFlagSuggestion(const CLI::App& app, int argc, const char* const* argv) {
   const std::vector<CommandNames> commands = ListCommandNames(app);
   const std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
-  std::fputs(SuggestFlag(arguments, NamedCommand(commands, arguments).flags).c_str(), stderr);
+  const CommandNames& command = NamedCommand(commands, arguments);
+  std::string hint = SuggestGroupCommand(command, arguments);
+  if (hint.empty()) hint = SuggestFlag(arguments, command.flags);
+  std::fputs(hint.c_str(), stderr);
 }
 
 // Checks the command, and the subcommands that it needs, because CLI11 would not name the word.

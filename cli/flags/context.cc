@@ -117,6 +117,7 @@ bool CliContext::Warn(const WarningKind& kind, const std::string& queue,
 
 void CliContext::Fail(const absl::Status& status) {
   if (credentials_unusable_) return;
+  // Released nodes send no reason with this error, so only its text tells it from our own.
   if (absl::IsUnimplemented(status) &&
       (status.message().empty() || status.message() == "This node has no such method.")) {
     return Fail(absl::UnimplementedError("the node's version does not support this command"));

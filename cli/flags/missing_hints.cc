@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "base/closest_name.h"
 #include "base/printable.h"
 #include "cli/flags/own_access.h"
@@ -136,6 +137,23 @@ void ExplainMissingQueue(CliContext* context) {
 void SayIfQueueIsMissing(CliContext* context) {
   const absl::StatusOr<OwnAccess> access = FetchOwnAccess(&context->client());
   if (access.ok()) SayIfQueuesAreMissing(context, *access);
+}
+
+void SayIfQueueLooksMistyped(CliContext* context) {
+  Client::Options options = context->client().options();
+  options.timeout = std::min(options.timeout, absl::Seconds(1));
+  options.on_notice = nullptr;
+  Client client(options);
+  const absl::StatusOr<OwnAccess> access = FetchOwnAccess(&client);
+  if (!access.ok()) return;
+  const std::vector<std::string> typed = TypedValuesOf(context->app(), {"queue"});
+  for (const std::string& queue : QueuesToHintAt(*context)) {
+    if (!IsQueueCertainlyMissing(queue, *access, &client)) continue;
+    const std::optional<std::string> meant = QueueMeantBy(queue, *access, &client);
+    if (!meant.has_value() || std::ranges::count(typed, *meant) > 0) continue;
+    PrintMissingHint(absl::StrCat("waiting for the queue '", queue,
+                                  "', which does not exist yet; did you mean '", *meant, "'?"));
+  }
 }
 
 void ExplainMissingItem(CliContext* context, const std::string& message) {

@@ -20,6 +20,9 @@ namespace holdfast {
 void ExplainMissingQueue(CliContext* context);
 // For a result that is the same for an empty queue and a missing one.
 void SayIfQueueIsMissing(CliContext* context);
+// For a worker, which may well start before its queue exists. Speaks only if another queue has a
+// similar name. Each call gets a second, so that a node that is down hardly delays the worker.
+void SayIfQueueLooksMistyped(CliContext* context);
 // For a job, a task or a schedule that was not found. Prints the lines `message` first, unless a
 // missing permission is certainly the cause.
 void ExplainMissingItem(CliContext* context, const std::string& message = "");

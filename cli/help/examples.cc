@@ -191,6 +191,7 @@ constexpr HelpExample kHelpExamples[] = {
     {"kubernetes pre-stop", "holdfast --node 2", "Wait until the pod of node 2 can stop"},
     {"kubernetes check-settings", "-- --shards 16 --memory 2GiB", "Check the settings of a pod"},
     {"kubernetes check-release", "holdfast --pods 5", "Check an upgrade to five pods"},
+    {"kubernetes check-tokens", "/etc/holdfast/tokens mailer=9f86d081", "Check a rollback"},
     {"kubernetes if-shrinking", "holdfast --pods 3 -- cluster resize 3 --wait",
      "Remove nodes before their pods are deleted"},
     {"help", "queue set", "Show the flags and examples of a command"},
@@ -204,10 +205,13 @@ constexpr HelpExample kHelpExamples[] = {
     {"version", "--libraries", "Print the versions of Holdfast and its libraries"},
 };
 
-// The overview has no room for comments.
+// The first job, and daily tasks whose commands are hard to guess from the overview.
 constexpr char kOverviewExamples[] =
     "  holdfast enqueue mail 'hello anna'\n"
-    "  holdfast work mail --max-jobs 1 -- cat\n";
+    "  holdfast work mail --max-jobs 1 -- cat\n"
+    "  holdfast jobs log 17 --follow                      # a running job's log\n"
+    "  holdfast queue groups --all-queues --sort backlog  # the tenants with the most jobs\n"
+    "  holdfast queue group pause --all-queues tenant-42  # pause one tenant everywhere\n";
 
 }  // namespace
 

@@ -16,7 +16,7 @@ namespace holdfast {
 namespace {
 
 constexpr size_t kOverviewColumnsMax = 100;
-constexpr size_t kOverviewNamesColumnsMin = 13;
+constexpr size_t kOverviewNamesColumnsMin = 16;
 
 struct OverviewRow {
   const char* names;              // separated by spaces
@@ -39,24 +39,23 @@ std::vector<OverviewGroup> OverviewGroups() {
         {"init", "Writes a producer and a worker in your language"}}},
       {"Manage jobs",
        {{"jobs", "Lists, shows, awaits, edits, retries, cancels, moves or deletes jobs"},
-        {"workflows"},
-        {"batch"},
+        {"workflows batch", "Lists workflows, or manages batches of jobs"},
         {"schedule"},
         {"kick"}}},
       {"Manage queues",
-       {{"queue", "Lists, shows, changes or deletes queues, and limits or pauses their groups"},
+       {{"queue", "Lists, shows, changes or deletes queues, and limits or pauses groups (tenants)"},
         {"pause resume", "Stops or continues handing out a queue's jobs"},
         {"purge"},
         {"push", "Manages queues that deliver their jobs to URLs or to other queues"},
         {"apply export", "Keeps queues, groups, schedules and subscribers in a YAML file"}}},
       {"Troubleshoot",
-       {{"problems"},
+       {{"problems health", "Lists what needs attention, or checks a node for a probe"},
         {"why"},
         {"failures", "Groups failed jobs by their error"},
-        {"workers"},
-        {"health"}}},
+        {"workers"}}},
       {"Run a cluster",
-       {{"cluster"}, {"backup"}, {"token cert", "Manages access tokens and TLS certificates"}}},
+       {{"cluster backup", "Shows and changes the cluster, or backs it up and restores it"},
+        {"token cert", "Manages access tokens and TLS certificates"}}},
       {"More commands",
        {{"peek reserve touch delete complete release bury", "Handles single jobs from a script"},
         {"pending task transit", "Manages work that is under way"},

@@ -29,6 +29,15 @@ constexpr CommandSynonym kCommandSynonyms[] = {
     {"update", "set"},
 };
 
+// Words for a task whose command may be under another parent.
+constexpr CommandSynonym kTaskWords[] = {
+    {"backlog", "queue groups --all-queues --sort backlog"},
+    {"logs", "jobs log"},
+    {"tail", "jobs log"},
+    {"tenant", "queue group"},
+    {"tenants", "queue groups --all-queues"},
+};
+
 const CommandNames* CommandWithPath(const std::vector<CommandNames>& commands,
                                     const std::string& path) {
   for (const CommandNames& command : commands) {
@@ -68,6 +77,9 @@ std::string SuggestCommand(const std::vector<CommandNames>& commands, const std:
   if (const std::optional<std::string> meant = MeantSubcommand(*names, word)) {
     paths.assign(1, absl::StrCat(parent, " ", *meant));
   }
+  for (const CommandSynonym& task : kTaskWords) {
+    if (word == task.typed) paths.assign(1, absl::StrCat("holdfast ", task.meant));
+  }
   if (paths.empty()) return "";
   return absl::StrCat("holdfast: did you mean '", absl::StrJoin(paths, "' or '"), "'?\n");
 }
@@ -88,6 +100,19 @@ std::string SuggestFlag(const std::vector<std::string>& arguments,
     if (!meant.has_value()) continue;
     return absl::StrCat("holdfast: there is no flag ", Printable(typed), "; did you mean --",
                         *meant, "?\n");
+  }
+  return "";
+}
+
+std::string SuggestGroupCommand(const CommandNames& command,
+                                const std::vector<std::string>& arguments) {
+  const bool means_group = absl::c_any_of(arguments, [](const std::string& word) {
+    return word.starts_with("--group") || word.starts_with("--tenant") || word == "--all-queues";
+  });
+  for (const char* const verb : {"pause", "resume"}) {
+    if (!means_group || command.path != absl::StrCat("holdfast ", verb)) continue;
+    return absl::StrCat("holdfast: did you mean 'holdfast queue group ", verb,
+                        "'?\nholdfast: it takes QUEUE GROUP, or --all-queues GROUP\n");
   }
   return "";
 }

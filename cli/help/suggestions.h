@@ -25,6 +25,10 @@ std::string SuggestFlag(const std::vector<std::string>& arguments,
 const CommandNames& NamedCommand(const std::vector<CommandNames>& commands,
                                  const std::vector<std::string>& arguments);
 
+// For a `pause` or `resume` with a flag that shows that the user means a group. Otherwise empty.
+std::string SuggestGroupCommand(const CommandNames& command,
+                                const std::vector<std::string>& arguments);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLI_HELP_SUGGESTIONS_H_

@@ -223,6 +223,9 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
     }
     return false;
   }
+  if (arguments.action == BulkAction::kMove && spec->state() == v1::JOB_STATE_BURIED) {
+    return AskToConfirm(context, text + ", and make them ready to run");
+  }
   const bool deletes_delayed =
       arguments.action == BulkAction::kDelete && spec->state() == v1::JOB_STATE_DELAYED;
   if (!deletes_delayed) return AskToConfirm(context, text);

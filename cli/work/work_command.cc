@@ -19,6 +19,7 @@
 #include "base/utf8.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/context.h"
+#include "cli/flags/missing_hints.h"
 #include "cli/jobs/follow_ups.h"
 #include "cli/output/standard_streams.h"
 #include "cli/work/child_process.h"
@@ -335,6 +336,7 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   });
   running_worker.store(&worker);
   HandleSignals();
+  if (!arguments.quiet) SayIfQueueLooksMistyped(context);
   const absl::Status status = worker.Run();
   running_worker.store(nullptr);
   PrintCounts(context, worker.counts(), arguments.quiet);

@@ -116,6 +116,20 @@ class HintsTest(HabitsCase):
         for line, code in (("queue get reports", 1), ("jobs show mail --dedup-key k", 3)):
             self.assertNotIn("did you mean", self.error(line, code), line)
 
+    def test_a_worker_questions_a_mistyped_queue_and_keeps_working(self) -> None:
+        self.bury("mail")
+
+        def work(words: str) -> str:
+            self.cli("enqueue", "other", "x")
+            said = self.cli("work", "other", *words.split(), "--max-jobs", 1, "--", "cat")
+            self.assertEqual(said.stdout, "x")
+            return said.stderr
+
+        # The worker skips the hint if the node is slow.
+        self.node.wait_until(lambda: "did you mean 'mail'?" in work("mial"))
+        for words in ("mail", "reports", "mail mail2", "mial --quiet"):
+            self.assertNotIn("did you mean", work(words), words)
+
     def test_a_suggestion_is_found_beyond_the_first_page(self) -> None:
         for number in range(1001):
             self.node.call("UpdateQueue", queue={"name": f"a{number}", "maxJobs": 1},

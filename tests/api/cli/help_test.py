@@ -63,6 +63,12 @@ class HelpTest(unittest.TestCase):
         self.assertEqual([row.names for row in rows if row.group == "Other commands"], [],
                          "give these commands a row in cli/help/help_pages.cc")
 
+    def test_overview_shows_the_tasks_that_are_hard_to_guess(self) -> None:
+        for line in ("jobs log 17 --follow", "queue groups --all-queues --sort backlog",
+                     "queue group pause --all-queues tenant-42"):
+            self.assertIn(f"holdfast {line}", shown("--help"))
+            self.assertIn(f"holdfast {line}\n", shown(*line.split(), "--help"))
+
     def test_global_flags_can_be_found(self) -> None:
         described = re.findall(r"^  (--[\w-]+)", shown("help", "flags"), re.MULTILINE)
         self.assertIn("--endpoint", described)
@@ -113,6 +119,12 @@ class SuggestionTest(unittest.TestCase):
             "jobs get 17": "jobs show",
             "retry --queue mail": "jobs retry",
             "queue pause mail": "pause",
+            "logs 17": "jobs log",
+            "jobs tail 17": "jobs log",
+            "backlog": "queue groups --all-queues --sort backlog",
+            "queue tenants": "queue groups --all-queues",
+            "pause --group anna": "queue group pause",
+            "resume --all-queues anna": "queue group resume",
         }.items():
             with self.subTest(line):
                 self.assertIn(f"did you mean 'holdfast {meant}'?\n", self.complaint(line))
