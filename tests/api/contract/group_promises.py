@@ -1,9 +1,11 @@
 """Groups: their turns, their options, and ListGroups."""
 
+import uuid
 from typing import Any
 
 from tests.api.contract.contract import CALL_S, LONG_S, Contract, promise, span
 from tests.api.contract.stubs import v1
+from tests.harness.wait import wait_until
 
 MAX = 2**63 - 1
 DAILY = {"jobs": 1, "period": span(86400), "burst": 1}
@@ -56,11 +58,31 @@ class Turns(GroupContract):
 
     @promise("Reserve", "the queues then take turns too")
     def test_queues_take_turns_if_one_of_them_has_groups(self) -> None:
-        # Five queues, so that some are likely to share a shard and some are not.
-        queues = [self.queue, *(f"{self.queue}.{number}" for number in range(4))]
-        self.add("a" * 30)
-        for queue in queues[1:]:
-            self.enqueue(*[b"x"] * 30, queue=queue)
+        # One queue shares the shard of the groups, and three have a shard each. Within a shard
+        # that sees no groups, the oldest job would come first.
+        own = self.set_queue(max_jobs=MAX).shard
+        by_shard: dict[int, str] = {}
+        for number in range(1000):
+            made = self.call("UpdateQueue",
+                             queue={"name": f"{self.queue}.{number}", "max_jobs": MAX})
+            by_shard[made.shard] = made.name
+            if own in by_shard and len(by_shard) > 3:
+                break
+        queues = [self.queue, by_shard.pop(own), *list(by_shard.values())[:3]]
+
+        def fill() -> None:
+            self.add("a" * 30)
+            for queue in queues[1:]:
+                self.enqueue(*[b"x"] * 30, queue=queue)
+
+        def whole_batch() -> list[Any]:
+            """A reserve returns without the share of a shard that takes over a second."""
+            fill()
+            jobs = self.call("Reserve", queues=queues, max_jobs=15, lease=span(LONG_S),
+                             request_id=uuid.uuid4().hex).jobs
+            return list(jobs) if len(jobs) == 15 else []
+
+        fill()
         (urgent,) = self.enqueue(queue=queues[-1], priority=0)
         self.assertEqual(self.reserve(queues=queues, request_id="urgent")[0].id, urgent)
         # Each node counts its own turns.
@@ -68,8 +90,7 @@ class Turns(GroupContract):
         taken = [reserve(v1.ReserveRequest(queues=queues, lease=span(LONG_S), request_id=str(n)),
                          timeout=CALL_S).jobs[0].queue for n in range(20)]
         self.assertEqual(set(taken), set(queues))
-        self.assertEqual({job.queue for job in self.reserve(15, queues=queues, request_id="many")},
-                         set(queues))
+        self.assertEqual({job.queue for job in wait_until(whole_batch)}, set(queues))
 
     @promise("JobSpec.group", "1..128 bytes without control characters")
     @promise("Job.group", "The group, as enqueued. Set in every view.")
