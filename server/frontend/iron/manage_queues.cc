@@ -178,6 +178,7 @@ void FinishPushEdit(const Call& call, const std::optional<PushSettings>& before,
   const PushSettings old = before.value_or(PushSettings());
   NoteSubscriberCreators(old.subscribers, call.caller().name(), &draft->push->subscribers);
   add(RemovalWarnings(old, *draft->push));
+  add(SharingWarnings(old, *draft->push));
 }
 
 void ChangeQueue(const CallPtr& call, Existence existence) {
@@ -237,14 +238,15 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     }
     Subscribers filtered = given;
     KeepSubscriberFilters(draft->push->subscribers, &filtered);
-    const Subscribers earlier = draft->push->subscribers;
+    const PushSettings earlier = *draft->push;
     merge(filtered, &draft->push->subscribers);
-    NoteSubscriberCreators(earlier, call->caller().name(), &draft->push->subscribers);
+    NoteSubscriberCreators(earlier.subscribers, call->caller().name(), &draft->push->subscribers);
     // A call that gives only names removes them on purpose.
-    warnings->settings = parts == SubscriberParts::kAll
-                             ? RemovalWarnings({.subscribers = earlier}, *draft->push)
-                             : SettingWarnings();
+    warnings->settings =
+        parts == SubscriberParts::kAll ? RemovalWarnings(earlier, *draft->push) : SettingWarnings();
     if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
+    const SettingWarnings shared = SharingWarnings(earlier, *draft->push);
+    warnings->settings.insert(warnings->settings.end(), shared.begin(), shared.end());
     return std::nullopt;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,

@@ -80,6 +80,39 @@ class SubscribersTest(WarningCase):
             self.subscribe(queue="b", match=[{"attribute": "type", "prefixes": ["s", "r"]}])
         self.subscribe(queue="b")
 
+    def test_two_subscribers_with_one_target(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        first = {"attribute": "type", "values": ["paid"], "prefixes": ["refund."]}
+        self.subscribe(queue="b", match=[first])
+        for attribute, kind, item in (("type", "values", "paid"), ("type", "values", "refund.all"),
+                                      ("type", "prefixes", "pa"), ("type", "prefixes", "re"),
+                                      ("region", "values", "eu")):
+            second: dict[str, Any] = {
+                "name": "again", "queue": "b", "match": [{"attribute": attribute, kind: [item]}]}
+            self.assertIn("again overlaps with b.", self.rejected_then_warned(
+                "subscribed_twice", lambda: self.post("Push/GetPush", queue="q"),
+                "Push/PutSubscriber", queue="q", subscriber=second))
+            self.subscribe(**second)
+            self.quiet("Push/DeleteSubscriber", queue="q", name="again")
+        self.subscribe(name="others", queue="b", match=[
+            {"attribute": "type", "values": ["refund"], "prefixes": ["paid."]}])
+        url = f"http://127.0.0.1:{self.own_port()}/secret"
+        twice = [{"url": url}, {"name": "hook", "url": url}]
+        self.assertNotIn("secret", self.warned(
+            "subscribed_twice", "Push/UpdatePush", queue="all", settings={"subscribers": twice}))
+        self.quiet("Push/UpdatePush", queue="one",
+                   settings={"subscribers": twice, "mode": "unicast"})
+
+    def test_one_secret_for_several_domains(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        hooks = [{"url": f"https://{host}.invalid/"} for host in ("anna", "eu.anna", "ben")]
+        self.quiet("Push/UpdatePush", queue="q", settings={"subscribers": hooks[:2]})
+        self.assertIn("anna.invalid and ben.invalid.", self.warned(
+            "secret_shared", "Push/PutSubscriber", queue="q", subscriber=hooks[2]))
+        self.subscribe(**hooks[2])
+        self.quiet("Push/UpdatePush", queue="own",
+                   settings={"subscribers": hooks, "secret_per_subscriber": True})
+
     def test_an_address_that_the_node_does_not_allow(self) -> None:
         allowed, other = self.own_port(), self.own_port()
         self.start(push_allow=f"127.0.0.1:{allowed}")

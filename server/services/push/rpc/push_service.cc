@@ -369,6 +369,7 @@ class PushService final : public rpc::Service {
                              &draft->push->subscribers);
       *warnings = of_request;
       AddSettingWarnings(RemovalWarnings(old, *draft->push), change.queue, warnings.get());
+      AddSettingWarnings(SharingWarnings(old, *draft->push), change.queue, warnings.get());
       if (workers > 0) draft->has_had_workers = true;
       AddSettingWarnings(GuardFormerWorkQueue(before, draft), change.queue, warnings.get());
       return warnings->Rejection();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,71 @@ bool MayPushTo(const PushUrl& url, const PushAllowList& allowed) {
   return url.host == "localhost" ? allows("127.0.0.1") || allows("::1") : allows(url.host);
 }
 
+bool AcceptsAnItemOf(const AttributeCondition& condition, const AttributeCondition& other) {
+  const auto has_prefix = [&condition](const std::string& text) {
+    return std::ranges::any_of(condition.prefixes,
+                               [&text](const std::string& each) { return text.starts_with(each); });
+  };
+  return std::ranges::any_of(other.values, has_prefix) ||
+         std::ranges::any_of(other.prefixes, has_prefix) ||
+         std::ranges::find_first_of(other.values, condition.values) != other.values.end();
+}
+
+// Whether one job can reach the same target through both. Headers may select a tenant behind a URL.
+bool SubscribersOverlap(const PushSubscriber& one, const PushSubscriber& other) {
+  if (one.queue != other.queue || one.url != other.url || one.headers != other.headers) {
+    return false;
+  }
+  return std::ranges::all_of(one.match, [&other](const AttributeCondition& ours) {
+    const auto theirs =
+        std::ranges::find(other.match, ours.attribute, &AttributeCondition::attribute);
+    return theirs == other.match.end() || AcceptsAnItemOf(ours, *theirs) ||
+           AcceptsAnItemOf(*theirs, ours);
+  });
+}
+
+bool AlreadyGetsCopies(const PushSubscriber& subscriber, const PushSettings& before) {
+  const auto old = std::ranges::find(before.subscribers, subscriber.name, &PushSubscriber::name);
+  return before.mode == PushMode::kMulticast && old != before.subscribers.end() &&
+         old->queue == subscriber.queue && old->url == subscriber.url &&
+         old->headers == subscriber.headers && old->match == subscriber.match;
+}
+
+SettingWarnings OverlapWarnings(const PushSettings& before, const PushSettings& after) {
+  if (after.mode == PushMode::kUnicast) return {};
+  for (const PushSubscriber& changed : after.subscribers) {
+    if (AlreadyGetsCopies(changed, before)) continue;
+    for (const PushSubscriber& other : after.subscribers) {
+      if (&other == &changed || !SubscribersOverlap(changed, other)) continue;
+      return {{&kWarnSubscribedTwice,
+               absl::StrCat("The subscriber ", SubscriberLabel(changed.name), " overlaps with ",
+                            SubscriberLabel(other.name), ".")}};
+    }
+  }
+  return {};
+}
+
+// A domain is the last two labels of a host. IP addresses and single labels name no owner. Unicast
+// receivers stand in for each other, and IronMQ's do not verify signatures.
+std::set<std::string> DomainsWithQueueSecret(const PushSettings& settings) {
+  std::set<std::string> domains;
+  if (settings.secret_per_subscriber || settings.mode == PushMode::kUnicast ||
+      !settings.iron_project.empty()) {
+    return domains;
+  }
+  for (const PushSubscriber& each : settings.subscribers) {
+    const absl::StatusOr<PushUrl> url = ParsePushUrl(each.url);
+    if (!url.ok() || PushAddress::Parse(url->host).has_value()) continue;
+    std::string_view host = url->host;
+    if (host.ends_with('.')) host.remove_suffix(1);
+    const size_t last_dot = host.rfind('.');
+    if (last_dot == std::string_view::npos) continue;
+    const size_t dot = host.substr(0, last_dot).rfind('.');
+    domains.emplace(dot == std::string_view::npos ? host : host.substr(dot + 1));
+  }
+  return domains;
+}
+
 }  // namespace
 
 SettingWarnings FilterWarnings(const PushSubscriber& subscriber) {
@@ -143,6 +209,16 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
   if (!narrowed.empty()) {
     found.push_back({&kWarnFilterNarrowed,
                      absl::StrCat("The subscriber ", ListOfRemovals(narrowed, "; "), ".")});
+  }
+  return found;
+}
+
+SettingWarnings SharingWarnings(const PushSettings& before, const PushSettings& after) {
+  SettingWarnings found = OverlapWarnings(before, after);
+  const std::set<std::string> domains = DomainsWithQueueSecret(after);
+  if (domains.size() > 1 && !std::ranges::includes(DomainsWithQueueSecret(before), domains)) {
+    found.push_back({&kWarnSecretShared, absl::StrCat("The queue pushes to ", *domains.begin(),
+                                                      " and ", *domains.rbegin(), ".")});
   }
   return found;
 }

@@ -20,6 +20,8 @@ SettingWarnings FilterWarnings(const PushSubscriber& subscriber);
 // Names the subscribers and the filter values that a change removes. A subscriber stays if it only
 // gets another name, or another URL.
 SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after);
+// Finds subscribers that begin to share a target, or a secret across domains.
+SettingWarnings SharingWarnings(const PushSettings& before, const PushSettings& after);
 // Judges only IP addresses and "localhost". It resolves no name.
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed);
 // For a queue that subscribes to `topic`.
