@@ -1,6 +1,11 @@
 #include "client/client_warnings.h"
 
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <memory>
 #include <string>
@@ -12,6 +17,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/warnings/warning_table.h"
 #include "client/client.h"
+#include "client/handler_warnings.h"
 #include "client/worker.h"
 #include "gtest/gtest.h"
 
@@ -221,6 +227,39 @@ class HandlerWarningsTest : public ::testing::Test {
   Client client_{node_.Connection(WarningMode::kError, "of_a_settlement")};
   Worker::Options options_ = {.queues = {"q"}, .jobs_max = 1};
 };
+
+TEST_F(HandlerWarningsTest, EndlessWorkerWarnsIfSigtermWouldKillIt) {
+  std::array<int, 2> ends = {};
+  ASSERT_EQ(pipe(ends.data()), 0);
+  const int original = dup(STDERR_FILENO);
+  ASSERT_GE(original, 0);
+  dup2(ends[1], STDERR_FILENO);
+  std::string log(1000, ' ');
+  Worker worker(&client_, {.queues = {"q"}}, [&](const WorkItem&) {
+    pollfd readable = {.fd = ends[0], .events = POLLIN, .revents = 0};
+    EXPECT_TRUE(poll(&readable, 1, 30'000) == 1 && read(ends[0], log.data(), log.size()) > 0);
+    worker.Stop();
+    return Verdict::Done();
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  dup2(original, STDERR_FILENO);
+  for (const int each : {original, ends[0], ends[1]}) close(each);
+  EXPECT_TRUE(absl::StrContains(log, "[no_signal_handler]")) << log;
+}
+
+TEST_F(HandlerWarningsTest, HandledOrBlockedSigtermGetsNoWarning) {
+  const auto check = [this] { WarnOfUnhandledSigterm(client_.warnings()); };
+  const auto before = signal(SIGTERM, [](int) {});
+  EXPECT_EQ(LogOf(check), "");
+  signal(SIGTERM, before);
+  sigset_t stop;
+  sigemptyset(&stop);
+  sigaddset(&stop, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &stop, nullptr);
+  EXPECT_EQ(LogOf(check), "");
+  pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
+  EXPECT_NE(LogOf(check), "");
+}
 
 TEST_F(HandlerWarningsTest, ResultAboveTheLimitIsLost) {
   std::string result(kWorkResultBytesMax, 'x');

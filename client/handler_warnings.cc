@@ -1,5 +1,7 @@
 #include "client/handler_warnings.h"
 
+#include <signal.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -31,6 +33,15 @@ void WarnOfLostResult(const v1::Job& job, const Verdict& verdict, ClientWarnings
   if (verdict.kind != Verdict::Kind::kDelete || !WantsResult(job)) return;
   warnings->Log(kWarnResultLost, job.queue(),
                 absl::StrCat("In job ", job.id(), ", ", verdict.result->value(), "."));
+}
+
+void WarnOfUnhandledSigterm(ClientWarnings* warnings) {
+  struct sigaction action = {};
+  if (sigaction(SIGTERM, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
+  sigset_t blocked;
+  if (pthread_sigmask(SIG_BLOCK, nullptr, &blocked) != 0) return;
+  if (sigismember(&blocked, SIGTERM) == 1) return;
+  warnings->Log(kWarnNoSignalHandler, "", "Worker::Run does not handle signals.");
 }
 
 }  // namespace holdfast

@@ -24,6 +24,9 @@ void WarnOfWaitForOwnWorker(const std::string& queue, ClientWarnings* warnings);
 // Warns if the job is done and keeps a result, but the verdict's result was too large.
 void WarnOfLostResult(const v1::Job& job, const Verdict& verdict, ClientWarnings* warnings);
 
+// Warns if SIGTERM would kill the process. A program that blocks it probably uses sigwait.
+void WarnOfUnhandledSigterm(ClientWarnings* warnings);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLIENT_HANDLER_WARNINGS_H_

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include "client/duration.h"
 #include "client/failure_reason.h"
+#include "client/handler_warnings.h"
 #include "client/hook.h"
 #include "client/job_result.h"
 #include "client/program_watch.h"
@@ -19,6 +21,8 @@ constexpr absl::Duration kStopWaitsForProxy = absl::Seconds(10);
 constexpr absl::Duration kSendProgressEvery = absl::Seconds(1);
 constexpr absl::Duration kSendJobLogEvery = absl::Seconds(2);
 constexpr absl::Duration kPauseBetweenJobLogs = absl::Milliseconds(20);
+// A program may start other services before it installs its signal handler.
+constexpr absl::Duration kCheckSigtermAfter = absl::Seconds(2);
 constexpr size_t kWorkItemLogBytesMax = 8192;
 constexpr uint64_t kFollowersWithoutSlotMax = 1000;
 
@@ -91,7 +95,13 @@ absl::Status Worker::Run() {
   {
     absl::MutexLock lock(&mutex_);
     last_job_ = MonotonicTime::Now();
+    // A worker that ends by itself is a script rather than a service.
+    bool checks_sigterm = options_.jobs_max == 0 && options_.idle_exit == absl::InfiniteDuration();
+    const MonotonicTime check_at = last_job_ + kCheckSigtermAfter;
     for (MonotonicTime now = last_job_; !ShouldEnd(now); now = MonotonicTime::Now()) {
+      if (now >= check_at && std::exchange(checks_sigterm, false) && !stop_.load()) {
+        WarnOfUnhandledSigterm(client_->warnings());
+      }
       EnforceTimeouts(now);
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
