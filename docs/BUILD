@@ -9,3 +9,9 @@ filegroup(
     srcs = glob(["reference/api/*.md"]),
     visibility = ["//server/frontend/json:__pkg__"],
 )
+
+filegroup(
+    name = "pages",
+    srcs = glob(["*.md"]),
+    visibility = ["//tests/docs:__pkg__"],
+)

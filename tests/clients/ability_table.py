@@ -7,7 +7,7 @@ from collections.abc import Mapping
 PAGE = pathlib.Path(__file__).parents[2] / "docs/reference/libraries.md"
 COLUMNS = {"python": "Python", "node": "Node.js", "go": "Go", "java": "Java", "cpp": "C++"}
 # This row needs PostgreSQL, so tests/outbox checks it.
-TRANSACTION = "enqueue in a database transaction"
+TRANSACTION = "write to the outbox table"
 _TABLE = re.compile(r"(?ms)(?<=<!-- abilities -->\n\n).*?(?=\n\n|\Z)")
 
 

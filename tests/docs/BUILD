@@ -22,6 +22,17 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+holdfast_python_test(
+    name = "coming_from_test",
+    size = "small",
+    data = [
+        "//client/node:sources",
+        "//client/python:sources",
+        "//docs:pages",
+    ],
+    main = "coming_from_test.py",
+)
+
 # Each follows a part of the pages on disasters.
 [holdfast_python_test(
     name = "disasters_%s_test" % part.lower(),
