@@ -31,7 +31,7 @@ constexpr uint64_t kSurveyCostOfQuery = 50;
 constexpr uint64_t kSurveyCostOfJob = 5;
 constexpr uint64_t kSurveyCostAtOnceMax = 20'000;
 constexpr uint64_t kSurveyCostMax = 200'000;
-constexpr uint64_t kSummedGroupsTarget = 10'000;
+constexpr uint64_t kSummedGroupsTarget = 4000;  // each costs the read of a job
 
 class GroupSurvey : public std::enable_shared_from_this<GroupSurvey> {
  public:
