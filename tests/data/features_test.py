@@ -404,7 +404,8 @@ class Secured(Case):
         clock = clock_at(known["time"] + 10)
         start = functools.partial(secured.start, self.stack, BINARY, data, clock)
         self.assert_stops(start(), "requires client certificates")
-        node = start(tls_client_auth="required").wait_ready()
+        node = start(tls_client_auth="required")
+        secured.wait_healthy(node)
         self.assertIn("token", node.cli("reserve", secured.QUEUE, codes=range(1, 256)).stderr)
         node.client_env["HOLDFAST_TOKEN"] = known["admin_token"]
         self.assertIn(secured.BODY, node.cli("reserve", secured.QUEUE).stdout)

@@ -103,7 +103,8 @@ def record_standbys(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
 def record_secured(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
     with contextlib.ExitStack() as stack:
         node = secured.start(stack, binary, data / "node", {}, shards=1, auth="required",
-                             tls_client_auth="required").wait_ready()
+                             tls_client_auth="required")
+        secured.wait_healthy(node)
         token = node.cli("token", "create", "admin", "--allow", "admin", "--data-dir",
                          node.data).stdout.strip()
         node.client_env["HOLDFAST_TOKEN"] = token

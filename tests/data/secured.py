@@ -9,7 +9,7 @@ import pathlib
 from typing import Any
 
 from tests.harness.node import Node
-from tests.harness.process import run
+from tests.harness.process import ProcessFailed, run
 
 GATES = ("Safeguards",)
 QUEUE, BODY = "secured", "only with a token"
@@ -28,6 +28,11 @@ def start(stack: contextlib.ExitStack, binary: str, data: pathlib.Path, env: dic
     node.client_env |= env | {"HOLDFAST_CERT": str(certs / "client-app.pem"),
                               "HOLDFAST_KEY": str(certs / "client-app.key")}
     return node
+
+
+def wait_healthy(node: Node) -> None:
+    """Needs no token."""
+    node.wait_until(lambda: node.cli("health"), "the node to serve", ignore=ProcessFailed)
 
 
 def required(data: pathlib.Path) -> set[str]:
