@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import subprocess
 import unittest
 from collections.abc import Iterable, Mapping
@@ -14,6 +15,8 @@ from typing import Any, Self
 from tests.harness import ports
 from tests.harness.process import Process, StrPath, run
 from tests.harness.wait import PATIENCE_S
+
+_LISTS_HEALTH = re.compile(r"^  ([a-z-]+, )*health\b", re.MULTILINE)
 
 
 class Node(Process):
@@ -93,7 +96,7 @@ class Node(Process):
         self.wait_until((self.data / "ports.json").exists, "the node to start",
                         timeout_s=timeout_s)
         # Releases without `health` answer `queue list` once every shard has a leader.
-        probe = ["health"] if "\n  health " in _help(self.binary) else ["queue", "list"]
+        probe = ["health"] if _LISTS_HEALTH.search(_help(self.binary)) else ["queue", "list"]
         self.wait_until(lambda: self.cli(*probe, codes=range(256)).returncode == 0,
                         "the node to be ready", timeout_s=timeout_s)
         return self
