@@ -271,7 +271,8 @@ const (
 	GroupOrder_GROUP_ORDER_UNSPECIFIED GroupOrder = 0
 	// By queue and then by name, in byte order.
 	GroupOrder_GROUP_ORDER_NAME GroupOrder = 1
-	// The most jobs first, in all states together.
+	// The most jobs first, in all states together. A list over all queues sums the groups of each
+	// name, unless it asks for one name, or for only waiting or overridden groups.
 	GroupOrder_GROUP_ORDER_BACKLOG GroupOrder = 2
 	// The earliest JobGroup.oldest_job_create_time first. Groups without a ready job come last.
 	GroupOrder_GROUP_ORDER_AGE GroupOrder = 3
@@ -1461,7 +1462,7 @@ type JobGroup struct {
 	PauseTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=pause_time,json=pauseTime,proto3" json:"pause_time,omitempty"`
 	// Warnings about the change. Set by the server, only in the response of UpdateGroup.
 	Warnings []*CallWarning `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// The name of its queue. Empty: the server is too old.
+	// The name of its queue. Empty: the server is too old, or this is a sum over several queues.
 	Queue         string `protobuf:"bytes,14,opt,name=queue,proto3" json:"queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
