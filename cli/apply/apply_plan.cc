@@ -173,7 +173,8 @@ class ApplyPlanner {
     const YamlNode after = WriteQueueSection(wanted);
     if (!stored.name().empty() && after.children.empty() && request.update_mask().paths().empty())
       plan_.keeps.push_back(step);
-    Add(stored.name().empty() ? YamlNode() : WriteQueueSection(stored), std::move(step), after);
+    const YamlNode before = stored.name().empty() ? YamlNode() : WriteQueueSection(stored);
+    if (Add(before, std::move(step), after)) review_.AddStep(plan_.steps.back(), section);
     return absl::OkStatus();
   }
 
@@ -220,6 +221,9 @@ class ApplyPlanner {
           CheckNodeKnowsField("holdfast.v1.JobGroup.overrides", "overrides of groups", client_)));
       knows_overrides_ = true;
     }
+    std::map<std::string, const YamlNode*> sections;
+    for (const YamlNode& section : groups.children) sections[section.key] = &section;
+    for (const ApplyStep& step : changes.updates) review_.AddStep(step, *sections.at(step.name));
     groups_.declared += groups.children.size();
     groups_.pruned += changes.removals.size();
     std::ranges::move(changes.removals, std::back_inserter(plan_.steps));
@@ -262,8 +266,10 @@ class ApplyPlanner {
     step.permissions.emplace_back(auth::Permission::kEnqueue, queue);
     step.run = ApplyCallOf<schedule::v1::PutScheduleResponse>(SchedulesMethodPath("PutSchedule"),
                                                               wanted.request);
-    if (Add(before, std::move(step), after))
+    if (Add(before, std::move(step), after)) {
       review_.AddSchedule(plan_.steps.back(), wanted.request);
+      review_.AddStep(plan_.steps.back(), section);
+    }
     return absl::OkStatus();
   }
 
@@ -308,8 +314,11 @@ class ApplyPlanner {
     step.run = [request](Client* client) { return SendPushUpdate(request, client).status(); };
     step.rehearse = [request](Client* client) { return RehearsePushUpdate(request, client); };
     review_.AddPush(section, stored->settings(), request);
-    Add(stored->has_settings() ? screen.Section(WritePushSection(stored->settings())) : YamlNode(),
-        std::move(step), screen.Section(WritePushSection(request.settings())));
+    const YamlNode before =
+        stored->has_settings() ? screen.Section(WritePushSection(stored->settings())) : YamlNode();
+    if (Add(before, std::move(step), screen.Section(WritePushSection(request.settings())))) {
+      review_.AddStep(plan_.steps.back(), section);
+    }
     return absl::OkStatus();
   }
 

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/warnings/warning_table.h"
+#include "cli/apply/omitted_keys.h"
 #include "cli/apply/stored_setup.h"
 #include "cli/flags/limit_words.h"
 #include "cli/queues/override_commands.h"
@@ -143,6 +145,7 @@ void ApplyReview::AddKeptSchedules(const std::string& queue, const std::set<std:
 
 void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
                           const push::v1::UpdatePushRequest& request) {
+  AddOmitted(section, OmittedSubscriberKeys(stored, request), request.queue());
   std::set<std::string> known;
   for (const auto& each : stored.subscribers()) known.insert(TargetAndFilterOf(each));
   for (const push::v1::Subscriber& each : request.settings().subscribers()) {
@@ -156,6 +159,18 @@ void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings&
     if (each.queue().empty()) continue;
     new_copies_.push_back({section.Place(), request.queue(), each.queue()});
   }
+}
+
+void ApplyReview::AddStep(const ApplyStep& step, const YamlNode& section) {
+  AddOmitted(section, OmittedKeysOf(step, section), step.queue);
+}
+
+void ApplyReview::AddOmitted(const YamlNode& section, const std::vector<std::string>& keys,
+                             const std::string& queue) {
+  constexpr size_t kSectionsMax = 10;  // the plan's differences show the rest
+  if (keys.empty() || omitted_[queue].size() == kSectionsMax) return;
+  omitted_[queue].push_back(
+      absl::StrCat(section.Place(), "lacks ", absl::StrJoin(keys, ", "), "."));
 }
 
 void ApplyReview::ReviewNamesake(const NewSchedule& added) {
@@ -189,6 +204,9 @@ void ApplyReview::ReviewCopy(const NewCopy& copy) {
 std::vector<ApplyWarning> ApplyReview::Finish() {
   for (const NewSchedule& each : new_schedules_) ReviewNamesake(each);
   for (const NewCopy& each : new_copies_) ReviewCopy(each);
+  for (const auto& [queue, sentences] : omitted_) {
+    Add("", {{.kind = &kWarnOmittedSettingReset, .detail = absl::StrJoin(sentences, " ")}}, queue);
+  }
   return std::move(warnings_);
 }
 

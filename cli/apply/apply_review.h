@@ -44,6 +44,8 @@ class ApplyReview {
   void AddKeptSchedules(const std::string& queue, const std::set<std::string>& names);
   void AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
                const push::v1::UpdatePushRequest& request);
+  // For each step that changes what `section` declares.
+  void AddStep(const ApplyStep& step, const YamlNode& section);
 
   // Adds the warnings that depend on several queues, and returns all. Call it once.
   std::vector<ApplyWarning> Finish();
@@ -62,6 +64,8 @@ class ApplyReview {
   void Add(const std::string& place, const SettingWarnings& found, const std::string& queue);
   // Warns if `node` is a limit of 0. It may be nullptr.
   void AddZeroLimit(const YamlNode* node, const std::string& queue);
+  void AddOmitted(const YamlNode& section, const std::vector<std::string>& keys,
+                  const std::string& queue);
   void ReviewNamesake(const NewSchedule& added);
   void ReviewCopy(const NewCopy& copy);
 
@@ -69,6 +73,8 @@ class ApplyReview {
   std::map<std::string, QueueOptions> options_;  // of the declared queues, after the plan
   std::set<std::string> newly_ordered_;
   std::map<std::string, std::vector<std::string>> kept_schedules_;  // their queues, by name
+  std::map<std::string, std::vector<std::string>>
+      omitted_;  // by queue, a sentence for each section
   std::vector<NewSchedule> new_schedules_;
   std::vector<NewCopy> new_copies_;
   std::vector<ApplyWarning> warnings_;

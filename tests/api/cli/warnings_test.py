@@ -173,6 +173,31 @@ class ApplyWarningsTest(ApplyCase):
         self.assertFalse(self.exported())
         self.assertEqual(codes_in(self.apply(queues).stderr), ["push_address_not_allowed"])
 
+    def test_file_that_is_cut_off_warns_of_each_setting_that_it_resets(self) -> None:
+        hook = {"url": "http://localhost/", "headers": {"Key": "x"}, "match": {"region": "eu"}}
+        sections: Any = {
+            "options": {"backoff-min": "5s", "max-attempts": 50, "max-jobs": 9},
+            "group": {"groups": {"a": {"max-reserved": 2, "max-jobs": 3}}},
+            "schedule": {"schedules": {"s": {"cron": "0 0 29 2 *", "body": "x"}}},
+            "push": {"push": {"subscribers": [hook], "timeout": "7s"}},
+            "sqs": {"sqs": {"DelaySeconds": 1, "MessageRetentionPeriod": 1209600}}}
+        for queue, cut, lacks in (
+                ("options", "max-attempts", "max-attempts, max-jobs"),
+                ("group", "max-jobs", "max-jobs"), ("schedule", "body", "body"),
+                ("push", "timeout", "timeout"), ("sqs", "MessageRetentionPeriod", "ttl"),
+                ("push", "headers", "subscribers[0].headers.Key, subscribers[0].match")):
+            self.apply({queue: sections[queue]})
+            before, text = self.exported(), self.file.read_text().partition(cut)[0]
+            self.assertIn(f"lacks {lacks}.", self.apply(text, *STRICT, code=1).stderr)
+            self.assertEqual(self.exported(), before)
+            self.assertIn("omitted_setting_reset", codes_in(self.apply(text).stderr))
+            self.assertNotIn("omitted_setting_reset", self.apply(text).stderr)
+
+    def test_reset_that_the_file_states_is_quiet(self) -> None:
+        self.apply({"q": {"max-jobs": 9, "group-ordered": True, "labels": {"team": "a"}}})
+        self.assert_quiet({"q": {"max-jobs": 0, "group-ordered": False}})
+        self.assertFalse(self.exported()["q"])
+
     def test_deliberate_values_and_an_exported_policy_are_quiet(self) -> None:
         self.assert_quiet({
             "a": {"max-attempts": "unlimited"}, "b": {"max-attempts": 3, "backoff-min": 0},
