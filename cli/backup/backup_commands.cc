@@ -179,6 +179,11 @@ absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context)
   nlohmann::json json = BackupJson(writer.header(), trailer, census.Total());
   std::string text = BackupText(writer.header(), trailer, census.Total());
   if (folder != nullptr) {
+    if (arguments.access.keys.empty() && folder->HasEncryptedBackup()) {
+      WarnOfBackup(
+          "this backup is not encrypted, although earlier ones in its directory are. Add "
+          "--backup-key-file");
+    }
     ASSIGN_OR_RETURN(const std::string path, folder->Publish());
     json["path"] = path;
     absl::StrAppend(&text, "\nSaved as ", Printable(path), "\n");
@@ -236,6 +241,7 @@ std::string StepsAfterRestore(const NodeRestoreOptions& options, const RestoredN
   if (stat(options.data_dir.c_str(), &directory) == 0 && directory.st_uid == 0) {
     text += "The directory belongs to root. If the node runs as another user, chown it with -R.\n";
   }
+  text += "Unless this is a drill, stop the old cluster first, or both run the same jobs.\n";
   if (!is_alone) text += "Restore the other nodes with the same flags, and start all of them:\n";
   if (start.empty()) {
     absl::StrAppend(&text, "Start node ", options.node.value(),
@@ -341,6 +347,12 @@ void WarnOfLosses(const QueueRestorer::Counts& counts) {
     WarnOfBackup(absl::StrCat(
         "jobs that were pending will run, even if their transactions have rolled back (jobs: ",
         counts.were_pending, ")"));
+  }
+  if (counts.were_in_transit > 0) {
+    WarnOfBackup(
+        absl::StrCat("jobs that were in transit are added even if they have arrived since, so they "
+                     "may run twice (jobs: ",
+                     counts.were_in_transit, ")"));
   }
   if (counts.letters_buried > 0) {
     WarnOfBackup(

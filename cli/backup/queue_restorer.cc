@@ -136,6 +136,16 @@ bool RejoinsBatch(const Job& job, const BatchRow& batch) {
          (job.state == JobState::kBuried && !batch.cancel_requested);
 }
 
+// Whether lists that showed `listed` different jobs between two reads of a queue have missed none.
+bool ListsWereComplete(const v1::Queue& before, uint64_t listed, const v1::Queue& after) {
+  const v1::QueueCounts& counts = before.counts();
+  const uint64_t jobs = counts.total_enqueued() - counts.total_deleted();
+  // Without workers, jobs do not return to an earlier list by themselves.
+  const bool is_at_rest = before.paused() && after.paused() && counts.reserved() == 0;
+  const uint64_t added = after.counts().total_enqueued() - counts.total_enqueued();
+  return jobs == 0 || listed >= jobs + (is_at_rest ? 0 : added);
+}
+
 }  // namespace
 
 absl::StatusOr<bool> QueueRestorer::OpenTarget(const std::string& name) {
@@ -193,7 +203,8 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   shard_targets_[queue.id] = &target;
   const bool is_recreated =
       exists && LogTimeOf(target.queue.create_time(), wall_shift_) != queue.created;
-  if (!exists || is_recreated) omissions_.NoteLostQueue(queue);
+  target.is_original = exists && !is_recreated;
+  if (!target.is_original) omissions_.NoteLostQueue(queue);
   if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
   const bool is_blank = !exists || HasDefaultOptions(target.queue);
@@ -327,7 +338,47 @@ QueueRestorer::SavedJob* QueueRestorer::Find(JobId id) {
   return job != jobs_.end() && job->id == id ? &*job : nullptr;
 }
 
-absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState state) {
+void QueueRestorer::MarkIfOriginal(const v1::Job& job) {
+  // Another cluster uses the same ids for other jobs, but not in the same microsecond.
+  const LogTime created = LogTimeOf(job.create_time(), wall_shift_);
+  SavedJob* const saved = Find(JobId(job.id()));
+  if (saved != nullptr && saved->created == created) saved->still_there = true;
+}
+
+absl::Status QueueRestorer::MarkOriginals(const Target& target) {
+  const absl::StatusOr<v1::Queue> before = client_->GetQueue(target.request.queue());
+  if (absl::IsNotFound(before.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(before.status());
+  std::vector<uint64_t> listed;
+  // In the order in which jobs usually move, so that few slip between the lists.
+  for (const v1::JobState state :
+       {v1::JOB_STATE_DELAYED, v1::JOB_STATE_READY, v1::JOB_STATE_RESERVED, v1::JOB_STATE_BURIED}) {
+    RETURN_IF_ERROR(MarkListed(target, state, &listed));
+  }
+  if (!target.is_original) return absl::OkStatus();
+  std::ranges::sort(listed);
+  listed.erase(std::unique(listed.begin(), listed.end()), listed.end());
+  const absl::StatusOr<v1::Queue> after = client_->GetQueue(target.request.queue());
+  if (after.ok() && ListsWereComplete(*before, listed.size(), *after)) return absl::OkStatus();
+  return MarkById(target);
+}
+
+absl::Status QueueRestorer::MarkById(const Target& target) {
+  v1::PeekRequest request;
+  request.set_view(v1::JOB_VIEW_BASIC);
+  for (const SavedJob& job : jobs_) {
+    if (job.still_there || job.target != &target) continue;
+    request.set_job_id(job.id.value());
+    const absl::StatusOr<v1::PeekResponse> found = client_->Call(&JobStub::Peek, request);
+    if (absl::IsNotFound(found.status())) continue;
+    RETURN_IF_ERROR(found.status());
+    if (found->job().queue() == target.request.queue()) MarkIfOriginal(found->job());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
+                                       std::vector<uint64_t>* listed) {
   v1::ListJobsRequest request;
   request.set_queue(target.request.queue());
   request.set_state(state);
@@ -337,10 +388,8 @@ absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState sta
     if (absl::IsNotFound(page.status())) break;
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
-      // Another cluster uses the same ids for other jobs, but not in the same microsecond.
-      const LogTime created = LogTimeOf(job.create_time(), wall_shift_);
-      SavedJob* const saved = Find(JobId(job.id()));
-      if (saved != nullptr && saved->created == created) saved->still_there = true;
+      MarkIfOriginal(job);
+      listed->push_back(job.id());
     }
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());
@@ -392,13 +441,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
   const SavedJob* const job = Find(id);
   if (job == nullptr) return absl::OkStatus();
   if (!std::exchange(originals_marked_, true)) {
-    for (const auto& [queue, target] : shard_targets_) {
-      // In the order in which jobs usually move, so that few slip between the lists.
-      for (const v1::JobState state : {v1::JOB_STATE_DELAYED, v1::JOB_STATE_READY,
-                                       v1::JOB_STATE_RESERVED, v1::JOB_STATE_BURIED}) {
-        RETURN_IF_ERROR(MarkOriginals(*target, state));
-      }
-    }
+    for (const auto& [queue, target] : shard_targets_) RETURN_IF_ERROR(MarkOriginals(*target));
     FindHeldGroups();
   }
   RETURN_IF_ERROR(AddHeldBack(id.value()));
@@ -496,6 +539,7 @@ absl::Status QueueRestorer::Send(Target* target) {
       if (losses[i].key) omissions_.NoteJobWithoutItsKey(request.queue());
       if (losses[i].steps) ++counts_.restarted_roots;
       if (losses[i].pending) ++counts_.were_pending;
+      if (losses[i].transit) ++counts_.were_in_transit;
       if (losses[i].letter) ++counts_.letters_buried;
       if (batch != nullptr) batch->NoteAdded();
     }
@@ -557,7 +601,7 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
       entry.job.note_bytes != 0 &&
       (entry.job.ending == Ending::kNone || push_queues_.contains(std::string(lane.source)));
   if (has_statuses || HasPushReceipts(job.payload)) ++counts_.statuses_lost;
-  return Add(std::move(spec), job.payload, &target, entry.batch, {});
+  return Add(std::move(spec), job.payload, &target, entry.batch, {.transit = true});
 }
 
 absl::Status QueueRestorer::Finish() {

@@ -75,6 +75,7 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t letters_buried = 0;   // restored jobs that were waiting to become dead letters
     uint64_t were_pending = 0;     // restored as plain jobs, due at their timeout
     uint64_t batches = 0;
+    uint64_t were_in_transit = 0;     // restored jobs that may have arrived since the backup
     uint64_t batches_left_alone = 0;  // see RestoredBatch::End
     uint64_t statuses_lost = 0;       // jobs with push statuses that were sent to the cluster
     uint64_t not_pushing = 0;         // push queues that keep other options and do not push
@@ -119,10 +120,12 @@ class QueueRestorer final : public BackupVisitor {
     bool steps = false;
     bool key = false;
     bool pending = false;
+    bool transit = false;
   };
   struct Target {
     v1::Queue queue;  // as the running cluster has it
     v1::EnqueueRequest request;
+    bool is_original = false;                           // the backup is of this very queue
     RestoredBatch* batch = nullptr;                     // of all jobs in the request
     std::vector<Losses> losses;                         // for each job in the request
     std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
@@ -172,8 +175,13 @@ class QueueRestorer final : public BackupVisitor {
   void CountWorkflowEntry(const Job& entry, const LaneEnds& lane);
   // nullptr: the job was not chosen.
   SavedJob* Find(JobId id);
-  // Marks the jobs that the running queue still has in this state.
-  absl::Status MarkOriginals(const Target& target, v1::JobState state);
+  // Marks the jobs that the running queue still has, even if they change state meanwhile.
+  absl::Status MarkOriginals(const Target& target);
+  // Marks those that the list of one state shows, and appends all ids in it to `listed`.
+  absl::Status MarkListed(const Target& target, v1::JobState state, std::vector<uint64_t>* listed);
+  // Makes one call for each job that is not marked yet.
+  absl::Status MarkById(const Target& target);
+  void MarkIfOriginal(const v1::Job& job);
   // REQUIRES: the originals are marked.
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;

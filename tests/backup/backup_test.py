@@ -3,6 +3,7 @@
     backup_test.py HOLDFAST [CLASS]
 """
 
+import concurrent.futures
 import glob
 import os
 import pathlib
@@ -13,6 +14,8 @@ import sys
 import time
 import unittest
 from typing import Any
+
+import grpc
 
 from tests.api.contract.stubs import v1
 from tests.backup.flips import run_flips
@@ -234,6 +237,37 @@ class Queues(Case):
         self.assertEqual(self.restore(server, "mail"),
                          {"restored": 3, "restored_before": 1, "still_there": 2})
         self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
+
+    def test_job_that_changes_state_during_the_restore_is_not_doubled(self) -> None:
+        server = self.lab.start("source", "--shards", "1").wait_ready()
+        server.enqueue("mail", {"body": b"lost"}, {"body": b"running"})
+        self.lab.back_up(server, "backup")
+        lost, running = server.reserve("mail", 2)
+        server.call("Delete", leases=[lost.lease])
+        channel = self.enterContext(grpc.insecure_channel(server.address))
+
+        def forward(method: str) -> Any:
+            def handle(request: bytes, context: Any) -> Any:
+                # The list of ready jobs has been read by now, so no list shows the job.
+                if (method == "ListJobs"
+                        and v1.ListJobsRequest.FromString(request).state == v1.JOB_STATE_RESERVED):
+                    server.call("Release", leases=[running.lease], delay={})
+                try:
+                    return channel.unary_unary(f"/holdfast.v1.Holdfast/{method}")(request)
+                except grpc.RpcError as error:
+                    context.set_trailing_metadata(error.trailing_metadata())
+                    return context.abort(error.code(), error.details())
+            return grpc.unary_unary_rpc_method_handler(handle)
+
+        methods = {name: forward(name) for name in ("GetQueue", "ListJobs", "Peek", "Enqueue")}
+        proxy = grpc.server(concurrent.futures.ThreadPoolExecutor(),
+                            [grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods)])
+        port = proxy.add_insecure_port("127.0.0.1:0")
+        proxy.start()
+        self.addCleanup(proxy.stop, None)
+        self.lab.run("backup", "restore", "backup", "--queue", "mail", "--timeout", PATIENCE_S,
+                     "--endpoint", f"127.0.0.1:{port}")
+        self.assertEqual([job.body for job in server.jobs("mail")], [b"running", b"lost"])
 
     def test_deadlines_survive_a_cluster_time_that_is_a_day_behind(self) -> None:
         (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")

@@ -181,6 +181,12 @@ class OneNode(Case):
             self.assertNotIn(secret, done.stderr)
         self.assertFalse((self.lab.folder / "one").exists())
 
+    def test_plain_backup_after_an_encrypted_one_gets_a_warning(self) -> None:
+        create = ("backup", "create", "kept", "--keep", 2, "--endpoint", self.source().address,
+                  "--timeout", PATIENCE_S)
+        self.assertEqual(["not encrypted" in self.lab.run(*create, *key)[1]
+                          for key in ((), WITH_KEY, WITH_KEY, ())], [False, False, False, True])
+
     def test_rotation_and_keep_need_no_old_key(self):
         server = self.source()
 

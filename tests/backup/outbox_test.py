@@ -164,7 +164,8 @@ class Stuck(Case):
         self.assertIn("0 restored, 0 restored before", self.restore(other, "backup", "source")[0])
         self.assertIn("QUEUE_FULL_JOBS", self.restore(other, "backup", "full", code=1)[1])
         self.make_room(other)
-        self.assertIn("lose their origin", self.restore(other, "backup", "full")[1])
+        self.assertRegex(self.restore(other, "backup", "full")[1],
+                         "(?s)were in transit.*lose their origin")
         self.assertIn("0 restored, 5 restored before", self.restore(other, "backup", "full")[0])
         self.assertFalse(self.expect_arrivals(other)[1].HasField("expire_time"))
 

@@ -121,21 +121,22 @@ def _members(page: Page) -> Iterator[Procedure]:
 
 
 def _backups(page: Page) -> Iterator[Procedure]:
-    take, encrypt, rotate = page["Take a backup"], page["Encrypt backups"], page["Rotate the key"]
+    take, rotate = page["Take a backup"], page["Rotate the key"]
     yield Procedure("backup", "start", [up(*EAST), *map(client, [
-        take("enqueue"), take("backup create"), take("verify"), take("token create"),
-        encrypt("backup key"), encrypt("create"), encrypt("verify"), rotate("backup key"),
-        rotate("verify"), page["Schedule backups"]("create")])])
+        take("enqueue"), take("backup key"), take("backup create"), take("verify"),
+        take("token create"), rotate("backup key"), rotate("verify"),
+        page["Schedule backups"]("create")])])
     find = page["Restore single queues"]
     yield Procedure("restore-queue", "backup", [
         up(*EAST), client(find("purge")), client(find("show")),
-        do(World.copy, "monday", 1, 2), client(find("restore")), await_mail])
+        *(do(World.copy, name, 1, 2) for name in ("monday", "backup.key")),
+        client(find("restore")), await_mail])
     find = page["Test your backups"]
     yield Procedure("test-backup", "backup", [
-        *(do(World.copy, name, 1, ISOLATED) for name in ("tuesday", "backup.key")), up(*EAST),
+        *(do(World.copy, name, 1, ISOLATED) for name in ("monday", "backup.key")), up(*EAST),
         *(Command(find(words), ISOLATED, 1) for words in ("restore", "serve", "health", "create"))])
     find = page["Restore a cluster"]
-    restore = complete(find("restore"), f"--backup-key-file {_KEY}")
+    restore = find("restore")
     file = re.findall(r"\S+\.hfb", restore)[0]
     yield Procedure("lost-cluster", "start", [
         up(*EAST), do(World.run, f"holdfast backup create {file} --backup-key-file {_KEY}"),

@@ -103,6 +103,14 @@ absl::StatusOr<size_t> BackupFolder::KeepNewest(size_t count) const {
   return names.size() - alike;
 }
 
+bool BackupFolder::HasEncryptedBackup() const {
+  const absl::StatusOr<std::vector<std::string>> names = StampedBackupsIn(directory_);
+  return names.ok() && std::ranges::any_of(*names, [this](const std::string& name) {
+           const absl::StatusOr<BackupReader> reader = BackupReader::OpenLocked(PathOf(name));
+           return reader.ok() && reader->is_encrypted();
+         });
+}
+
 absl::Status CheckIsNoBackupFolder(const std::string& directory) {
   constexpr size_t kListedMax = 200;
   ASSIGN_OR_RETURN(std::vector<std::string> names, StampedBackupsIn(directory));

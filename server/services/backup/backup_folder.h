@@ -40,6 +40,8 @@ class BackupFolder {
   // headers, so it needs no keys, and plain and encrypted backups count alike.
   // REQUIRES: Publish has succeeded, and count >= 1.
   absl::StatusOr<size_t> KeepNewest(size_t count) const;
+  // Ignores files that it cannot read.
+  bool HasEncryptedBackup() const;
 
  private:
   std::string PathOf(const std::string& name) const;
