@@ -14,6 +14,7 @@ holdfast_package(
         "//base",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//cli",
         "//cli:terminal",
         "//client",

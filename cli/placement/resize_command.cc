@@ -13,7 +13,10 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "base/warnings/warning_table.h"
 #include "cli/cluster/cluster_output.h"
+#include "cli/flags/confirmation.h"
+#include "cli/flags/terminal.h"
 #include "cli/placement/placement_calls.h"
 
 namespace holdfast {
@@ -29,6 +32,7 @@ struct ResizeArguments {
   std::string address;
   bool dry_run = false;
   bool undoes_drains = false;
+  bool yes = false;
   PlacementWait wait;
 };
 
@@ -114,6 +118,7 @@ class Resizer {
           absl::StrCat("cannot shrink the cluster to ", arguments_.nodes, ": ", obstacle)));
       return false;
     }
+    if (!ConfirmOtherRegion(*view)) return false;
     // On its way to --replicas all, a cluster is still placed, but refuses drains.
     if (view->placed() && view->settings().replicas() != 0 && !Drain(*view)) return false;
     // Nodes that are down go first: the others' removal may need their votes or wait for them.
@@ -124,6 +129,28 @@ class Resizer {
       (node != nullptr && node->up() ? up : down).push_back(id);
     }
     return Remove(down) && std::ranges::all_of(up, [this](uint64_t id) { return Remove({id}); });
+  }
+
+  // The cluster does not record a switch-over. But one needs --replicas all, and promotes nodes
+  // whose ids follow a gap, or whose zone has no node that stays.
+  bool ConfirmOtherRegion(const plv1::PlacementView& view) {
+    if (has_replicas_) return true;
+    uint64_t gap = uint64_t{arguments_.nodes} + 1;
+    while (FindPlacedNode(view, gap) != nullptr) ++gap;
+    std::vector<uint64_t> apart;
+    for (const uint64_t id : surplus_) {
+      const plv1::NodePlacement* const node = FindPlacedNode(view, id);
+      if (node == nullptr || !node->up() || node->state() != v1::MEMBER_STATE_VOTER) continue;
+      const auto stays_in_its_zone = [&](const plv1::NodePlacement& other) {
+        return other.node_id() <= arguments_.nodes && other.zone() == node->zone();
+      };
+      if (id > gap || std::ranges::none_of(view.nodes(), stays_in_its_zone)) apart.push_back(id);
+    }
+    if (apart.empty()) return true;
+    const std::string nodes = NumberedText("node", apart);
+    if (!context_->Warn(kWarnResizeRemovesRegion, "", "This concerns " + nodes + ".")) return false;
+    return arguments_.dry_run || arguments_.yes || !WasTypedAtTerminal() ||
+           AskToConfirm(context_, "remove " + nodes);
   }
 
   std::string ShrinkObstacle(const plv1::PlacementView& view) const {
@@ -273,6 +300,7 @@ void AddResizeCommand(CLI::App* cluster, CliContext* context) {
   AddDuration(command, "--wait-timeout", &arguments->wait.timeout,
               "Stop waiting after this long, with exit code 10; default: no limit");
   command->add_flag("--dry-run", arguments->dry_run, "Only list the steps")->excludes("--wait");
+  AddYesFlag(command, &arguments->yes);
   command->callback([context, arguments] { Resizer(context, arguments.get()).Run(); });
 }
 

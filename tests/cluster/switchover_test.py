@@ -171,6 +171,16 @@ class InterruptionTest(RegionsCase):
 
 
 class CommandsTest(RegionsCase):
+    def test_resize_warns_before_it_removes_a_promoted_standby(self) -> None:
+        self.found(3, [10])
+        self.switch(self.first, (*EAST, 10))
+        self.refused(1, "[resize_removes_region]", "resize", 3, "--warnings", "error")
+        self.assertIn("remove node 10? [y/N]", type_line(self.first, "cluster resize 3").stderr)
+        self.assertEqual(self.states()[10], "voter")
+        done = self.first.cli("cluster", "resize", 3, *LIMIT)
+        self.assertIn("[resize_removes_region]", done.stderr)
+        self.assertIn("remove node 10", done.stdout)
+
     def test_mistakes_are_refused_and_a_dead_standby_fails_no_check(self):
         self.found(1, [10])
         self.join(5, "--learner")

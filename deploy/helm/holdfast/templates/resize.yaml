@@ -1,8 +1,9 @@
+{{/* It ends with env, so that a caller can append variables. */}}
 {{- define "holdfast.adminContainer" -}}
 {{ include "holdfast.container" . }}
 resources: {{- toYaml .Values.jobResources | nindent 2 }}
-env: {{- include "holdfast.clientEnv" (list . "admin") | nindent 2 }}
 volumeMounts: {{- include "holdfast.credentialMounts" . | trim | nindent 2 }}
+env: {{- include "holdfast.clientEnv" (list . "admin") | nindent 2 }}
 {{- end }}
 
 {{/* Takes (list $ WORDS), where the words precede the command. */}}
@@ -42,6 +43,8 @@ spec:
     {{- include "holdfast.pod" (list . "-resize") | nindent 4 }}
       restartPolicy: Never
       initContainers: {{- include "holdfast.resizeContainer" (list . list) | nindent 8 }}
+            # An upgrade during a switch-over must not remove the other region.
+            - {name: HOLDFAST_WARNINGS, value: error}
       containers:
         - name: replicas
           args: [cluster, set, --replicas={{ .Values.shardReplicas }}, --timeout=2m]
