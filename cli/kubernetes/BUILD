@@ -16,6 +16,7 @@ holdfast_package(
         "//cli/placement",
         "//client",
         "//proto/holdfast/v1",
+        "//server/auth",
         "//server/config",
         "//server/net/http_client",
         "@absl",

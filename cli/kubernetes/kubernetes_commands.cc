@@ -6,11 +6,17 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/cli.h"
 #include "cli/kubernetes/kubernetes_api.h"
 #include "cli/kubernetes/pre_stop.h"
 #include "cli/kubernetes/release_check.h"
 #include "cli/placement/placement_commands.h"
+#include "server/auth/secret.h"
+#include "server/auth/settings_file.h"
 #include "server/config/serve_config.h"
 
 namespace holdfast {
@@ -79,6 +85,42 @@ void AddCheckRelease(CLI::App* group, CliContext* context) {
   });
 }
 
+// `tokens` are those of the target revision, as NAME=SHA256.
+absl::Status CheckRollbackTokens(const std::string& directory,
+                                 const std::vector<std::string>& tokens) {
+  constexpr size_t kFileBytesMax = 4 << 10;
+  std::vector<std::string> revoked;
+  for (const std::string& token : tokens) {
+    const std::string name = token.substr(0, token.find('='));
+    std::string live =
+        auth::ReadSettingsFile(absl::StrCat(directory, "/", name, ".token"), kFileBytesMax)
+            .value_or("");
+    absl::StripAsciiWhitespace(&live);
+    if (token != absl::StrCat(name, "=", absl::BytesToHexString(auth::DigestOf(live)))) {
+      revoked.push_back(name);
+    }
+  }
+  if (revoked.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("this rollback would bring back tokens that were revoked or replaced: ",
+                   absl::StrJoin(revoked, ", "),
+                   ". Upgrade with the old values instead. If you want the old tokens, and the "
+                   "number of pods stays the same, add --no-hooks"));
+}
+
+void AddCheckTokens(CLI::App* group, CliContext* context) {
+  const auto directory = std::make_shared<std::string>();
+  const auto tokens = std::make_shared<std::vector<std::string>>();
+  CLI::App* const command =
+      group->add_subcommand("check-tokens", "Fails if a rollback would bring back a revoked token");
+  command->add_option("DIR", *directory, "The files of the live tokens")->required();
+  command->add_option("TOKEN", *tokens, "The old revision's tokens, as NAME=SHA256")->required();
+  command->callback([context, directory, tokens] {
+    const absl::Status status = CheckRollbackTokens(*directory, *tokens);
+    if (!status.ok()) context->Fail(status);
+  });
+}
+
 void AddIfShrinking(CLI::App* group, CliContext* context) {
   const auto wanted = std::make_shared<WantedRelease>();
   const auto words = std::make_shared<std::vector<std::string>>();
@@ -106,6 +148,7 @@ void AddKubernetesCommands(CLI::App* app, CliContext* context) {
   AddPreStop(group, context);
   AddCheckSettings(group, context);
   AddCheckRelease(group, context);
+  AddCheckTokens(group, context);
   AddIfShrinking(group, context);
 }
 

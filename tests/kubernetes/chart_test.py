@@ -157,6 +157,26 @@ class ChartTest(unittest.TestCase):
         self.assertIn("loud", check({"extraEnv": [{"name": "HOLDFAST_LOG_LEVEL", "value": "loud"}]},
                                     2))
 
+    def test_rollback_hook_refuses_revoked_and_replaced_tokens(self) -> None:
+        objects = render({"auth": {"tokens": {"app": ["work:*"]}}})
+        (hook,) = (pod for pod in pod_templates(objects) if "check-tokens" in str(pod))
+        folder = pathlib.Path(self.enterContext(temporary_folder()))
+        arguments = [word.replace("/etc/holdfast/tokens", str(folder))
+                     for word in hook["spec"]["containers"][0]["args"]]
+        for name, value in only("Secret", objects)["data"].items():
+            (folder / name).write_bytes(base64.b64decode(value))
+        run(HOLDFAST, *arguments)
+        (folder / "app.token").unlink()
+        (folder / "admin.token").write_text("x" * 48)
+        self.assertIn("replaced: admin, app.", run(HOLDFAST, *arguments, codes=[1]).stderr)
+        self.assertNotIn("check-tokens", str(render({"image": {"tag": "0.3.0"}})))
+
+    def test_job_that_admits_pods_rejects_warnings(self) -> None:
+        (container,) = (container for pod in pod_templates(render({}))
+                        for container in pod["spec"].get("initContainers", [])
+                        if container["name"] == "resize")
+        self.assertEqual(invocation(container, {})[1]["HOLDFAST_WARNINGS"], "error")
+
     def test_immutable_fields_are_those_of_the_released_chart(self):
         old, new = (only("StatefulSet", render({}, chart=chart))["spec"]
                     for chart in (RELEASED_CHART, CHART))

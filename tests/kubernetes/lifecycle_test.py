@@ -65,6 +65,15 @@ class LifecycleTest(ClusterCase):
                             "restore.onto=founders")
             self.start_restored(ca)
 
+    def test_rollback_revives_no_token(self) -> None:
+        with self.scenario():
+            self.release.install("settings.shards=4")
+            self.release.upgrade("auth.tokens.leaked={work:*}")
+            operate("helm", "rollback", "holdfast", 1, *WAIT)
+            self.assertIn("no-revoked-tokens",
+                          operate("helm", "rollback", "holdfast", 2, codes=[1]))
+            self.assertRaises(KeyError, self.release.secret, "holdfast-tokens", "leaked.token")
+
     def test_recovery_from_one_volume(self):
         release = self.release
         with self.scenario():
