@@ -11,6 +11,8 @@ holdfast_package(
         "//cli:terminal",
         "//client",
         "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/manage/v1:manage",
+        "//proto/holdfast/schedule/v1:schedule",
         "//server/auth",
         "@absl",
         "@cli11",

@@ -1,5 +1,8 @@
 #include "cli/auth/token_commands.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -20,6 +23,7 @@
 #include "base/quantity.h"
 #include "base/shell_command.h"
 #include "base/status_macros.h"
+#include "cli/auth/token_leftovers.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"
 #include "cli/flags/terminal.h"
@@ -115,6 +119,14 @@ std::vector<std::string> TokenRow(const auth::v1::Token& token) {
           token.sqs_access_key_id().empty() ? "-" : token.sqs_access_key_id()};
 }
 
+void WarnIfTokenFileIsPublic() {
+  struct stat output = {};
+  if (fstat(STDOUT_FILENO, &output) != 0 || !S_ISREG(output.st_mode)) return;
+  if ((output.st_mode & S_IROTH) == 0) return;
+  std::fputs("holdfast: warning: other users can read the token's file: run chmod 600 on it\n",
+             stderr);
+}
+
 absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, CliContext* context) {
   auth::v1::CreateTokenRequest request = arguments.request;
   for (const std::string& entry : arguments.allow) request.add_allow(entry);
@@ -127,6 +139,7 @@ absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, Cli
     return absl::FailedPreconditionError(
         "the node is too old for --sqs, and created an ordinary token: revoke it, and upgrade");
   }
+  if (!secret.empty()) WarnIfTokenFileIsPublic();
   if (response.tokens_are_optional()) {
     std::fputs(
         "holdfast: warning: this node does not require tokens, so a client without one may still "
@@ -151,23 +164,30 @@ absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, Cli
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::vector<auth::v1::Token>> FetchAllTokens(Client* client) {
+  std::vector<auth::v1::Token> tokens;
+  auth::v1::ListTokensRequest request;
+  do {
+    ASSIGN_OR_RETURN(const auto page,
+                     CallTokens<auth::v1::ListTokensResponse>(client, "ListTokens", request));
+    tokens.insert(tokens.end(), page.tokens().begin(), page.tokens().end());
+    request.set_page_token(page.next_page_token());
+  } while (!request.page_token().empty());
+  return tokens;
+}
+
 absl::Status RunTokenList(const TokenArguments& /*arguments*/, Client* client,
                           CliContext* context) {
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "ALLOW", "CERTIFICATE", "EXPIRES", "LAST USED", "LIMITS", "SQS KEY"}};
   nlohmann::json list = nlohmann::json::array();
   bool has_sqs_keys = false;
-  auth::v1::ListTokensRequest request;
-  do {
-    ASSIGN_OR_RETURN(const auto page,
-                     CallTokens<auth::v1::ListTokensResponse>(client, "ListTokens", request));
-    for (const auth::v1::Token& token : page.tokens()) {
-      list.push_back(TokenJson(token));
-      rows.push_back(TokenRow(token));
-      has_sqs_keys = has_sqs_keys || !token.sqs_access_key_id().empty();
-    }
-    request.set_page_token(page.next_page_token());
-  } while (!request.page_token().empty());
+  ASSIGN_OR_RETURN(const std::vector<auth::v1::Token> tokens, FetchAllTokens(client));
+  for (const auth::v1::Token& token : tokens) {
+    list.push_back(TokenJson(token));
+    rows.push_back(TokenRow(token));
+    has_sqs_keys = has_sqs_keys || !token.sqs_access_key_id().empty();
+  }
   if (!has_sqs_keys) {
     for (std::vector<std::string>& row : rows) row.pop_back();
   }
@@ -179,22 +199,16 @@ absl::Status RunTokenList(const TokenArguments& /*arguments*/, Client* client,
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> IsLastAdminToken(Client* client, const std::string& name) {
+bool IsLastAdminToken(const std::vector<auth::v1::Token>& tokens, const std::string& name) {
   std::vector<std::string> admins;
-  auth::v1::ListTokensRequest request;
-  do {
-    ASSIGN_OR_RETURN(const auto page,
-                     CallTokens<auth::v1::ListTokensResponse>(client, "ListTokens", request));
-    for (const auth::v1::Token& token : page.tokens()) {
-      const bool has_expired =
-          token.has_expire_time() &&
-          token.expire_time().seconds() <= absl::ToUnixSeconds(auth::CalendarNow());
-      if (!has_expired && std::ranges::count(token.allow(), "admin") > 0) {
-        admins.push_back(token.name());
-      }
+  for (const auth::v1::Token& token : tokens) {
+    const bool has_expired =
+        token.has_expire_time() &&
+        token.expire_time().seconds() <= absl::ToUnixSeconds(auth::CalendarNow());
+    if (!has_expired && std::ranges::count(token.allow(), "admin") > 0) {
+      admins.push_back(token.name());
     }
-    request.set_page_token(page.next_page_token());
-  } while (!request.page_token().empty());
+  }
   return admins == std::vector{name};
 }
 
@@ -218,8 +232,11 @@ void PrintTokenSubscriptions(const auth::v1::RevokeTokenResponse& response, CliC
 
 absl::Status RunTokenRevoke(const TokenArguments& arguments, Client* client, CliContext* context) {
   const std::string& name = arguments.request.name();
+  // In a script, a failed list must not prevent the revocation.
+  const absl::StatusOr<std::vector<auth::v1::Token>> tokens = FetchAllTokens(client);
   if (!arguments.yes && arguments.data_dir.empty() && WasTypedAtTerminal()) {
-    ASSIGN_OR_RETURN(const bool is_last, IsLastAdminToken(client, name));
+    RETURN_IF_ERROR(tokens.status());
+    const bool is_last = IsLastAdminToken(*tokens, name);
     const std::string action = absl::StrCat(
         "revoke ", Printable(name), ", the last stored admin token (to create another, ",
         "you may need holdfast token create --data-dir on a node)");
@@ -230,6 +247,10 @@ absl::Status RunTokenRevoke(const TokenArguments& arguments, Client* client, Cli
   ASSIGN_OR_RETURN(const auto response,
                    CallTokens<auth::v1::RevokeTokenResponse>(client, "RevokeToken", request));
   PrintTokenSubscriptions(response, context);
+  if (!tokens.ok()) return absl::OkStatus();
+  for (const auth::v1::Token& token : *tokens) {
+    if (token.name() == name) WarnOfTokenLeftovers(token, client);
+  }
   return absl::OkStatus();
 }
 

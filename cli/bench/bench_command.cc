@@ -121,7 +121,12 @@ std::string WhyNotLibrary(const CLI::App& app, const std::string& scenario,
 // Most scenarios delete every job that they can reserve. False, after a message: do not run.
 bool ConfirmBenchQueue(const std::string& scenario, const std::string& queue) {
   const bool deletes = scenario != "ping" && !scenario.starts_with("enqueue");
-  if (!deletes || queue.starts_with("bench") || !WasTypedAtTerminal()) return true;
+  if (!deletes || queue.starts_with("bench")) return true;
+  if (!WasTypedAtTerminal()) {
+    std::fprintf(stderr, "holdfast bench: warning: this deletes all ready jobs of %s\n",
+                 Printable(queue).c_str());
+    return true;
+  }
   if (AskYesOrNo(absl::StrCat("delete the ready jobs of ", Printable(queue),
                               ", including those that the benchmark did not add"))) {
     return true;

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/logging.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "server/auth/permissions.h"
@@ -85,9 +86,19 @@ absl::StatusOr<JwtRules> JwtRules::Parse(const std::string& text) {
 absl::StatusOr<JwtRules> JwtRules::Read(const std::string& path) {
   const absl::StatusOr<std::string> text = ReadSettingsFile(path, 1 << 20);
   absl::StatusOr<JwtRules> rules = text.ok() ? Parse(*text) : text.status();
-  if (rules.ok()) return rules;
-  return absl::InvalidArgumentError(
-      absl::StrCat("could not use --jwt-rules ", Printable(path), ": ", rules.status().message()));
+  if (!rules.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("could not use --jwt-rules ", Printable(path),
+                                                   ": ", rules.status().message()));
+  }
+  for (const char* claim :
+       {"email", "name", "given_name", "family_name", "nickname", "preferred_username"}) {
+    if (!rules->by_claim_.contains(claim)) continue;
+    LogEvent(Severity::kWarning, "jwt_claim_editable",
+             absl::StrCat("--jwt-rules matches the claim ", claim,
+                          ". If users can edit it, they can grant themselves permissions. Match "
+                          "sub, a role or a group instead"));
+  }
+  return rules;
 }
 
 std::set<std::string> JwtRules::Grants(const ValuesOfClaim& values_of) const {

@@ -1,5 +1,6 @@
 """An operator's mistakes with the commands that delete jobs, settings and tokens."""
 
+import shlex
 import unittest
 
 from tests.api.guards.terminal import type_line
@@ -36,6 +37,10 @@ class CommandsTest(unittest.TestCase):
         self.assert_unasked("purge other", in_script=True)
         self.assertEqual(self.node.cli("purge", "other").stdout, "0 jobs deleted\n")
 
+    def test_move_says_that_buried_jobs_will_run(self) -> None:
+        self.node.add_failed("other", 2)
+        self.assert_declined("jobs move other --to mail", "move 2 .*, and make them ready to run")
+
     def test_deletion_of_the_wrong_queue_shows_its_jobs_first(self) -> None:
         job = self.node.cli("enqueue", "mail", "x").stdout.strip()
         self.node.cli("jobs", "cancel", job)
@@ -54,6 +59,8 @@ class CommandsTest(unittest.TestCase):
         self.assertEqual(self.ready(), 3)
         self.assert_unasked("bench consume --queue mail --in-flight 1 --yes")
         self.assertEqual(self.ready(), 0)
+        done = type_line(self.node, "bench cycle --queue mail --jobs 1", in_script=True)
+        self.assertIn("warning: this deletes all ready jobs of mail", done.stderr)
 
     def test_id_of_a_running_job_deletes_nothing(self) -> None:
         job = self.node.ask("reserve", "mail")[0]["lease"].split(":")[0]
@@ -101,6 +108,37 @@ class CommandsTest(unittest.TestCase):
         self.node.wait_until(
             lambda: self.node.call("GetQueue", name="mail")["counts"]["total_deleted"] != "0")
         self.assertEqual(self.ready(), 3)
+
+    def become_admin(self) -> None:
+        created = self.node.cli("token", "create", "admin", "--data-dir", self.node.data)
+        self.node.client_env["HOLDFAST_TOKEN"] = created.stdout.strip()
+
+    def test_revocation_names_the_schedules_and_tasks_that_keep_running(self) -> None:
+        self.node.call("Enqueue", queue="mail", jobs=[{}] * 1000)
+        self.become_admin()
+        cli = self.node.cli
+        for queue in "mail", "other":
+            cli("schedule", "set", "leap", "--queue", queue, "--cron", "0 0 29 2 *")
+        cli("token", "create", "producer", "--allow", "enqueue:*")
+        owner = cli("token", "create", "owner", "--allow", "manage:mail,enqueue:mail,inspect:mail")
+        cli("jobs", "delete", "--queue", "mail", "--state", "ready", "--rate", 1, "--yes",
+            "--no-wait", env={"HOLDFAST_TOKEN": owner.stdout.strip()})
+        self.assertEqual(cli("token", "revoke", "producer").stderr, "")
+        lines = cli("token", "revoke", "owner").stderr.splitlines()
+        pause, cancel = (shlex.split(line)[1:] for line in lines if line.startswith("  "))
+        self.assertEqual(pause, ["schedule", "pause", "leap", "--queue", "mail"])
+        self.assertEqual(cancel[:2], ["task", "cancel"])
+        cli(*pause)
+        cli(*cancel)
+
+    def test_token_in_a_file_that_everyone_can_read_gets_a_warning(self) -> None:
+        self.become_admin()
+        file = self.node.folder / "new.token"
+        file.touch()
+        for mode in 0o600, 0o644:
+            file.chmod(mode)
+            done = type_line(self.node, f"token create t{mode} --allow monitor > {file}")
+            self.assertEqual((done.returncode, "chmod 600" in done.stderr), (0, mode == 0o644))
 
     def test_last_admin_token_is_revoked_only_after_a_yes_and_can_be_replaced(self) -> None:
         def create_on_disk(name: str) -> None:

@@ -54,6 +54,12 @@ class Recipes(WithProvider):
         else:
             self.assertIn("no match in --jwt-rules", text)
 
+    def test_rule_for_a_claim_that_users_can_edit_gets_a_warning(self) -> None:
+        for claim in "email", "sub":
+            Path("rules").write_text(f"{claim} = a@example.com -> admin")
+            printed = holdfast(f"serve --check --jwt-issuer {self.provider.url} --jwt-rules rules")
+            self.assertEqual("can grant themselves" in printed, claim == "email", printed)
+
     def test_keycloak(self) -> None:
         self.follow("Keycloak", "utf-8-sig", "\r\n")
         self.check({"realm_access": {"roles": ["offline_access", "Mail Team"]},
