@@ -502,7 +502,8 @@ type Problem struct {
 	// queue_paused, queue_held, queue_groups_stopped, queue_groups_paused, queue_expiring,
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
 	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched, worker_on_topic,
-	// group_suspended, workflow_stranded, workers_too_old, queue_awaits_answers or schedule_doubtful.
+	// group_suspended, group_full, workflow_stranded, workers_too_old, queue_awaits_answers or
+	// schedule_doubtful.
 	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,
 	// data_damaged, slow_sync, link_broken, clock_offset, standby_unprotected, node_open,
 	// file_damaged or log_lines_dropped. For the cluster: one_disk, voters_split, standby_removed or
