@@ -137,6 +137,10 @@ inline constexpr WarningKind kWarnFilterNarrowed = {
     "filter_narrowed", "0.4.0", true, true,
     "A subscriber has one filter, and the new one replaces the old one. List all "
     "values in one call, or give each subscription a different name."};
+inline constexpr WarningKind kWarnFilterRemoved = {
+    "filter_removed", "0.4.0", true, true,
+    "A subscriber that is set again without its filter gets every job. To keep the "
+    "filter, repeat it in each call."};
 inline constexpr WarningKind kWarnSubscribedTwice = {
     "subscribed_twice", "0.4.0", true, true,
     "Two subscribers have the same target, which will get each job that matches both "
@@ -383,6 +387,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnWorkQueueBecomesTopic,
     &kWarnSubscriberRemoved,
     &kWarnFilterNarrowed,
+    &kWarnFilterRemoved,
     &kWarnSubscribedTwice,
     &kWarnSecretShared,
     &kWarnPushAddressNotAllowed,

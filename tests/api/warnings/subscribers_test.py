@@ -78,6 +78,13 @@ class SubscribersTest(WarningCase):
                       narrow(values=["sent"], prefixes=["refund"]))
         for _ in range(2):
             self.subscribe(queue="b", match=[{"attribute": "type", "prefixes": ["s", "r"]}])
+
+    def test_a_filter_that_is_left_out(self) -> None:
+        self.start()
+        self.subscribe(queue="b", match=[{"attribute": "customer", "values": ["anna"]}])
+        self.assertIn("removes the filter of b.", self.rejected_then_warned(
+            "filter_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/PutSubscriber",
+            queue="q", subscriber={"queue": "b"}))
         self.subscribe(queue="b")
 
     def test_two_subscribers_with_one_target(self) -> None:

@@ -113,6 +113,9 @@ var (
 	FilterNarrowed = Kind{"filter_narrowed", true, true,
 		"A subscriber has one filter, and the new one replaces the old one. List all " +
 			"values in one call, or give each subscription a different name."}
+	FilterRemoved = Kind{"filter_removed", true, true,
+		"A subscriber that is set again without its filter gets every job. To keep the " +
+			"filter, repeat it in each call."}
 	SubscribedTwice = Kind{"subscribed_twice", true, true,
 		"Two subscribers have the same target, which will get each job that matches both " +
 			"twice. Unsubscribe one of them, or give them filters that exclude each other."}
@@ -314,6 +317,7 @@ var Kinds = []Kind{
 	WorkQueueBecomesTopic,
 	SubscriberRemoved,
 	FilterNarrowed,
+	FilterRemoved,
 	SubscribedTwice,
 	SecretShared,
 	PushAddressNotAllowed,

@@ -187,6 +187,12 @@ export const WARNING_KINDS = {
     text: "A subscriber has one filter, and the new one replaces the old one. List all " +
       "values in one call, or give each subscription a different name.",
   },
+  filter_removed: {
+    fromServer: true,
+    rejectable: true,
+    text: "A subscriber that is set again without its filter gets every job. To keep the " +
+      "filter, repeat it in each call.",
+  },
   subscribed_twice: {
     fromServer: true,
     rejectable: true,

@@ -139,6 +139,10 @@ WARNING_KINDS = {
         True, True,
         "A subscriber has one filter, and the new one replaces the old one. List all "
         "values in one call, or give each subscription a different name."),
+    "filter_removed": WarningKind(
+        True, True,
+        "A subscriber that is set again without its filter gets every job. To keep the "
+        "filter, repeat it in each call."),
     "subscribed_twice": WarningKind(
         True, True,
         "Two subscribers have the same target, which will get each job that matches both "

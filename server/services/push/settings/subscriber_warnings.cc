@@ -185,11 +185,15 @@ SettingWarnings FilterWarnings(const PushSubscriber& subscriber) {
 SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after) {
   std::vector<std::string> removed;
   std::vector<std::string> narrowed;
+  std::vector<std::string> unfiltered;
   for (const PushSubscriber& old : before.subscribers) {
     const std::string label = SubscriberLabel(old.name);
     const std::vector<const PushSubscriber*> next = SuccessorsOfSubscriber(old, after);
     const auto loses = [&old](const PushSubscriber* each) {
       return !MatchesLostBy(old, each).empty();
+    };
+    const auto replaces_without_filter = [&old](const PushSubscriber* each) {
+      return each->name == old.name && each->match.empty();
     };
     if (next.empty()) {
       const bool hides_queue = !old.queue.empty() && old.queue != old.name;
@@ -199,6 +203,8 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
       const PushSubscriber* const closest = named == next.end() ? next.front() : *named;
       narrowed.push_back(absl::StrCat(label, " no longer gets jobs with ",
                                       ListOfRemovals(MatchesLostBy(old, closest), ", ")));
+    } else if (!old.match.empty() && std::ranges::any_of(next, replaces_without_filter)) {
+      unfiltered.push_back(label);
     }
   }
   SettingWarnings found;
@@ -209,6 +215,10 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
   if (!narrowed.empty()) {
     found.push_back({&kWarnFilterNarrowed,
                      absl::StrCat("The subscriber ", ListOfRemovals(narrowed, "; "), ".")});
+  }
+  if (!unfiltered.empty()) {
+    found.push_back({&kWarnFilterRemoved, absl::StrCat("The change removes the filter of ",
+                                                       ListOfRemovals(unfiltered, ", "), ".")});
   }
   return found;
 }

@@ -104,6 +104,9 @@ enum WarningKind {
   FILTER_NARROWED("filter_narrowed", true, true,
       "A subscriber has one filter, and the new one replaces the old one. List all "
           + "values in one call, or give each subscription a different name."),
+  FILTER_REMOVED("filter_removed", true, true,
+      "A subscriber that is set again without its filter gets every job. To keep the "
+          + "filter, repeat it in each call."),
   SUBSCRIBED_TWICE("subscribed_twice", true, true,
       "Two subscribers have the same target, which will get each job that matches both "
           + "twice. Unsubscribe one of them, or give them filters that exclude each other."),
