@@ -50,6 +50,10 @@ inline constexpr WarningKind kWarnBatchStaysFailed = {
     "The job's batch has already counted it as failed. Even if the job succeeds now, "
     "the batch stays failed and sends no on_success. If work waits for the batch's "
     "success, start it yourself. A strict batch counts retries until it ends."};
+inline constexpr WarningKind kWarnKickDoublesJob = {
+    "kick_doubles_job", "0.4.0", true, false,
+    "Another job has taken the buried job's dedup key, so both will run. If one run "
+    "is enough, cancel one of them."};
 inline constexpr WarningKind kWarnCancelBreaksOrder = {
     "cancel_breaks_order", "0.4.0", true, true,
     "The next job of the ordered group can start while the cancelled handler is still"
@@ -368,6 +372,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDuplicateOfCancelledJob,
     &kWarnJobRefused,
     &kWarnBatchStaysFailed,
+    &kWarnKickDoublesJob,
     &kWarnCancelBreaksOrder,
     &kWarnDeadLettersElsewhere,
     &kWarnMoveBreaksOrder,

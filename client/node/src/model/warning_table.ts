@@ -62,6 +62,12 @@ export const WARNING_KINDS = {
       "the batch stays failed and sends no on_success. If work waits for the batch's " +
       "success, start it yourself. A strict batch counts retries until it ends.",
   },
+  kick_doubles_job: {
+    fromServer: true,
+    rejectable: false,
+    text: "Another job has taken the buried job's dedup key, so both will run. If one run " +
+      "is enough, cancel one of them.",
+  },
   cancel_breaks_order: {
     fromServer: true,
     rejectable: true,

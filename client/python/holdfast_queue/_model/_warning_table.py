@@ -52,6 +52,10 @@ WARNING_KINDS = {
         "The job's batch has already counted it as failed. Even if the job succeeds now, "
         "the batch stays failed and sends no on_success. If work waits for the batch's "
         "success, start it yourself. A strict batch counts retries until it ends."),
+    "kick_doubles_job": WarningKind(
+        True, False,
+        "Another job has taken the buried job's dedup key, so both will run. If one run "
+        "is enough, cancel one of them."),
     "cancel_breaks_order": WarningKind(
         True, True,
         "The next job of the ordered group can start while the cancelled handler is still"

@@ -36,6 +36,9 @@ enum WarningKind {
       "The job's batch has already counted it as failed. Even if the job succeeds now, "
           + "the batch stays failed and sends no on_success. If work waits for the batch's "
           + "success, start it yourself. A strict batch counts retries until it ends."),
+  KICK_DOUBLES_JOB("kick_doubles_job", true, false,
+      "Another job has taken the buried job's dedup key, so both will run. If one run "
+          + "is enough, cancel one of them."),
   CANCEL_BREAKS_ORDER("cancel_breaks_order", true, true,
       "The next job of the ordered group can start while the cancelled handler is still"
           + " running. Set the queue's cancel mode to wait (--cancel wait)."),
