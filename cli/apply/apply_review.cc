@@ -63,7 +63,8 @@ std::string ReviewedWarningCodes() {
        {&kWarnGroupStopWithDeadLetters, &kWarnRunsWithoutWait, &kWarnTtlNotRetroactive,
         &kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnDelayBeyondTtl,
         &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue, &kWarnFilterIsPlainText,
-        &kWarnCopyIgnoresSqsSettings, &kWarnSubscriberRemoved, &kWarnFilterNarrowed}) {
+        &kWarnCopyIgnoresSqsSettings, &kWarnSubscriberRemoved, &kWarnFilterNarrowed,
+        &kWarnFilterRemoved}) {
     codes.append(codes.empty() ? "" : ",").append(kind->code);
   }
   return codes;
