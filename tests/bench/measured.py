@@ -4,6 +4,8 @@ import json
 import os
 import pathlib
 import subprocess
+from collections.abc import Callable, Container, Iterable, Mapping
+from typing import Any
 
 from tests.harness import node, process
 from tests.harness.wait import Failed
@@ -13,6 +15,7 @@ STEP_SECONDS_MAX = 900
 MIB = 1 << 20
 # Implies `--client grpc`, which older builds do not know.
 OWN_CALLS = ("--connections", 4)
+Environment = Mapping[str, str] | None
 
 
 def build(*targets: str) -> list[pathlib.Path]:
@@ -23,18 +26,19 @@ def build(*targets: str) -> list[pathlib.Path]:
     return [pathlib.Path(folder, target.lstrip("/").replace(":", "/")) for target in targets]
 
 
-def output(*command, environment=None, codes=(0,)):
+def output(*command: object, environment: Environment = None, codes: Container[int] = (0,)) -> str:
     """What a program prints. It must exit with one of the codes."""
     return process.run(*command, env=environment, codes=codes, timeout_s=STEP_SECONDS_MAX).stdout
 
 
-def client(binary, endpoint, *arguments, codes=(0,)):
+def client(binary: process.StrPath, endpoint: str, *arguments: object,
+           codes: Container[int] = (0,)) -> Any:
     """What a command of the client prints, as JSON."""
     return json.loads(
         output(binary, *arguments, "--format", "json", "--endpoint", endpoint, codes=codes))
 
 
-def bench(binary, endpoint, scenario, *arguments):
+def bench(binary: process.StrPath, endpoint: str, scenario: str, *arguments: object) -> Any:
     """What `holdfast bench` measured; Failed if anything went wrong in it.
 
     Each job has its own calls, unless `arguments` choose a client.
@@ -47,7 +51,8 @@ def bench(binary, endpoint, scenario, *arguments):
     return result
 
 
-def light_bench(program, endpoint, scenario, connections, in_flight, seconds, environment=None):
+def light_bench(program: process.StrPath, endpoint: str, scenario: str, connections: int,
+                in_flight: int, seconds: float, environment: Environment = None) -> Any:
     """What light_client measured."""
     return json.loads(output(program, scenario, endpoint.rpartition(":")[2], connections, in_flight,
                              seconds, environment=environment))
@@ -56,21 +61,21 @@ def light_bench(program, endpoint, scenario, connections, in_flight, seconds, en
 class Measured(process.Process):
     """A server whose cost can be read."""
 
-    def await_start(self, ready):
+    def await_start(self, ready: Callable[[], object]) -> Any:
         """What `ready` returns once that is something; it may raise Failed, OSError, ValueError."""
         return self.wait_until(ready, ignore=(Failed, OSError, ValueError), pause_s=0.002)
 
-    def cpu_seconds(self):
+    def cpu_seconds(self) -> float:
         fields = self._proc("stat").rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
-    def written_bytes(self):
+    def written_bytes(self) -> int:
         return self._field("io", "write_bytes")
 
-    def rss_bytes(self):
+    def rss_bytes(self) -> int:
         return self._field("status", "VmRSS") * 1024
 
-    def rss_peak_bytes(self):
+    def rss_peak_bytes(self) -> int:
         """Since forget_peak()."""
         return self._field("status", "VmHWM") * 1024
 
@@ -81,13 +86,13 @@ class Measured(process.Process):
                 return int(task.name)
         raise Failed(f"there is no thread {name}")
 
-    def forget_peak(self):
+    def forget_peak(self) -> None:
         pathlib.Path(f"/proc/{self.pid}/clear_refs").write_text("5")
 
-    def _proc(self, name):
+    def _proc(self, name: str) -> str:
         return pathlib.Path(f"/proc/{self.pid}/{name}").read_text()
 
-    def _field(self, name, field):
+    def _field(self, name: str, field: str) -> int:
         for line in self._proc(name).splitlines():
             if line.startswith(field + ":"):
                 return int(line.split()[1])
@@ -97,7 +102,8 @@ class Measured(process.Process):
 class Process(Measured):
     """Any server. kill() also ends what it has started."""
 
-    def __init__(self, command, folder, environment=None):
+    def __init__(self, command: Iterable[object], folder: process.StrPath,
+                 environment: Environment = None) -> None:
         super().__init__(command, folder=folder, env=environment, start_new_session=True)
 
 

@@ -175,12 +175,12 @@ def neighbours(results: list[dict[str, Any]], origin: Origin) -> Blocks:
     places, rows = {row["load"]: row["with"] for row in results}, []
     for load, label in NEIGHBOURS.items():
         beside = [places[load][where] for where in ("same shard", "other shard")]
-        rows.append([label, shown(max(place["p99"] for place in beside), 2),
-                     shown(places[load]["control"]["p99"], 2),
+        slower = max(beside, key=lambda place: place["p99"])
+        if not slower["cycles"]:
+            raise ValueError(f"{load} ended before the first cycle")
+        rows.append([label, shown(slower["p99"], 2), shown(places[load]["control"]["p99"], 2),
+                     f"{slower['cycles']:,}",
                      f"{sum(place['refused'] for place in beside):,}"])
-    fewest = min(place["cycles"] for each in places.values() for place in each.values())
-    if not fewest:
-        raise ValueError("a load ended before the first cycle")
     return {(MANUAL, "neighbours"): _paragraphs(
-        table(["load", "p99 beside it, ms", "control, ms", "rejected cycles"], rows),
-        origin.caption(f"At least {fewest:,} cycles for each figure"))}
+        table(["load", "p99 beside it, ms", "control, ms", "cycles", "rejected"], rows),
+        origin.caption(f"Up to {origin.rounds} rounds"))}

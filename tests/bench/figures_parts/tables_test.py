@@ -90,8 +90,8 @@ class TablesTest(unittest.TestCase):
     def test_each_backlog_has_a_column(self) -> None:
         self.assertIn("disk, MiB | 10 | 250 |", tables.backlog(BACKLOG, ORIGIN)[MANUAL, "backlog"])
 
-    def test_neighbours_show_the_slower_shard_and_the_fewest_cycles(self) -> None:
-        self.assertIn("16 MiB | 30 | 40 | 3 |\n\n*At least 800 cycles",
+    def test_neighbours_show_the_slower_shard(self) -> None:
+        self.assertIn("16 MiB | 30 | 40 | 800 | 3 |",
                       tables.neighbours(NEIGHBOURS, ORIGIN)[MANUAL, "neighbours"])
 
 
