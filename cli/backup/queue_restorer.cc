@@ -140,10 +140,8 @@ bool RejoinsBatch(const Job& job, const BatchRow& batch) {
 bool ListsWereComplete(const v1::Queue& before, uint64_t listed, const v1::Queue& after) {
   const v1::QueueCounts& counts = before.counts();
   const uint64_t jobs = counts.total_enqueued() - counts.total_deleted();
-  // Without workers, jobs do not return to an earlier list by themselves.
-  const bool is_at_rest = before.paused() && after.paused() && counts.reserved() == 0;
   const uint64_t added = after.counts().total_enqueued() - counts.total_enqueued();
-  return jobs == 0 || listed >= jobs + (is_at_rest ? 0 : added);
+  return jobs == 0 || listed >= jobs + added;
 }
 
 }  // namespace
@@ -202,7 +200,7 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   Target& target = targets_[queue.name];
   shard_targets_[queue.id] = &target;
   const bool is_recreated =
-      exists && LogTimeOf(target.queue.create_time(), wall_shift_) != queue.created;
+      exists && !MatchesAcrossClockSteps(target.queue.create_time(), queue.created);
   target.is_original = exists && !is_recreated;
   if (!target.is_original) omissions_.NoteLostQueue(queue);
   if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
@@ -234,7 +232,7 @@ absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(row.queue, "has a strict batch", client_));
   RestoredBatch& batch = batches_.emplace_back(cluster_id_, row);
   shard_batches_[id] = &batch;
-  return batch.LookUp(wall_shift_, client_);
+  return batch.LookUp(client_);
 }
 
 absl::Status QueueRestorer::OnGroup(const GroupRecord& group) {
@@ -339,10 +337,13 @@ QueueRestorer::SavedJob* QueueRestorer::Find(JobId id) {
 }
 
 void QueueRestorer::MarkIfOriginal(const v1::Job& job) {
-  // Another cluster uses the same ids for other jobs, but not in the same microsecond.
-  const LogTime created = LogTimeOf(job.create_time(), wall_shift_);
   SavedJob* const saved = Find(JobId(job.id()));
-  if (saved != nullptr && saved->created == created) saved->still_there = true;
+  if (saved == nullptr) return;
+  // Another cluster uses the same ids for other jobs, but not in the same microsecond.
+  const bool matches = saved->target->is_original
+                           ? MatchesAcrossClockSteps(job.create_time(), saved->created)
+                           : LogTimeOf(job.create_time(), wall_shift_) == saved->created;
+  if (matches) saved->still_there = true;
 }
 
 absl::Status QueueRestorer::MarkOriginals(const Target& target) {

@@ -29,7 +29,7 @@ std::string PartOfBatch(const BatchRow& row, std::string_view role) {
 
 }  // namespace
 
-absl::Status RestoredBatch::LookUp(LogDuration wall_shift, Client* client) {
+absl::Status RestoredBatch::LookUp(Client* client) {
   v1::GetBatchRequest request;
   request.set_queue(row_.queue);
   request.set_name(row_.name);
@@ -43,7 +43,7 @@ absl::Status RestoredBatch::LookUp(LogDuration wall_shift, Client* client) {
   RETURN_IF_ERROR(running.status());
   if (running->state() != v1::BATCH_STATE_OPEN) {
     found_ = Found::kClosed;
-  } else if (LogTimeOf(running->create_time(), wall_shift) == row_.created) {
+  } else if (MatchesAcrossClockSteps(running->create_time(), row_.created)) {
     found_ = Found::kOriginal;
   } else {
     found_ = running->total() == 0 ? Found::kEmpty : Found::kOpen;

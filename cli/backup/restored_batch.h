@@ -29,7 +29,7 @@ class RestoredBatch {
       : cluster_id_(std::move(cluster_id)), row_(std::move(row)) {}
 
   // Looks for a batch of this name in the running cluster. Call it first.
-  absl::Status LookUp(LogDuration wall_shift, Client* client);
+  absl::Status LookUp(Client* client);
 
   const BatchRow& row() const { return row_; }
   bool accepts_jobs() const { return found_ != Found::kClosed; }

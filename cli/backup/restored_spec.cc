@@ -18,6 +18,10 @@ LogTime LogTimeOf(const google::protobuf::Timestamp& time, LogDuration wall_shif
                                                    (time.nanos() / 1000) - wall_shift.micros()));
 }
 
+bool MatchesAcrossClockSteps(const google::protobuf::Timestamp& time, LogTime saved) {
+  return saved.micros() % 1'000'000 == static_cast<uint64_t>(time.nanos() / 1000);
+}
+
 Provenance ProvenanceOfSaved(const PayloadView& payload) {
   if (payload.provenance.empty()) return {};
   return DecodeProvenance(payload.provenance).value_or(Provenance());

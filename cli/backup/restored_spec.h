@@ -23,6 +23,8 @@ inline constexpr absl::Duration kLongestSpan = absl::Hours(24 * 3650);
 inline absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
 // The log time of a time in the API. `wall_shift`: from the backup's header.
 LogTime LogTimeOf(const google::protobuf::Timestamp& time, LogDuration wall_shift);
+// Whether the API's `time` can be `saved`. A step of the node's clock moves it by whole seconds.
+bool MatchesAcrossClockSteps(const google::protobuf::Timestamp& time, LogTime saved);
 
 // Has the body, the attributes and the group. The payload's dedup key may no longer count.
 v1::JobSpec SpecOfPayload(const PayloadView& payload);

@@ -269,11 +269,23 @@ class Queues(Case):
                      "--endpoint", f"127.0.0.1:{port}")
         self.assertEqual([job.body for job in server.jobs("mail")], [b"running", b"lost"])
 
-    def test_deadlines_survive_a_cluster_time_that_is_a_day_behind(self) -> None:
+    def start_a_day_behind(self) -> Server:
+        """The node's clock is right again after its next start."""
         (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         behind = {"LD_PRELOAD": library, "FAKETIME": "-1d", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
         old = self.lab.start("old", "--shards", "1", env=behind).wait_ready()
         old.env = {}
+        return old
+
+    def test_clock_step_after_the_backup_doubles_no_job(self) -> None:
+        old = self.start_a_day_behind()
+        old.enqueue("mail", {"body": b"kept"})
+        self.lab.back_up(old, "backup")
+        old.crash()
+        self.assertEqual(self.restore(old, "mail"), {"still_there": 1})
+
+    def test_deadlines_survive_a_cluster_time_that_is_a_day_behind(self) -> None:
+        old = self.start_a_day_behind()
         old.crash()
         old.enqueue("mail", {"delay": {"seconds": 3600}, "ttl": {"seconds": 7200}})
         self.lab.back_up(old, "backup")
