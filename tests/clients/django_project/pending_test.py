@@ -35,8 +35,8 @@ def rolled_back(using: str = "default") -> Iterator[None]:
         transaction.set_rollback(True, using)
 
 
-def sql(text: str) -> None:
-    with connection.cursor() as cursor:
+def sql(text: str, using: str = "default") -> None:
+    with connections[using].cursor() as cursor:
         cursor.execute(text)
 
 
@@ -166,6 +166,62 @@ class PendingTest(PendingCase):
         with self.assertLogs("holdfast_queue") as logs:
             self.expect("ready", echo.enqueue())
         self.assertIn("enqueue_outside_transaction", logs.output[0])
+
+    def test_raw_sql_can_end_the_transaction(self) -> None:
+        for using in ("default", "lite"):
+            with rolled_back(using):
+                sql("SELECT 1", using)
+                committed = echo.enqueue()
+                sql("/* by hand */ commit;", using)
+            with atomic(using):
+                undone = echo.enqueue()
+                sql("ROLLBACK", using)
+            with rolled_back(using):
+                ordinary = echo.enqueue()
+                sql("CREATE TABLE notes AS SELECT '; COMMIT' AS note", using)
+            self.expect("ready", committed)
+            self.expect("cancelled", undone, ordinary)
+
+    def test_sqlite_can_end_the_transaction_itself(self) -> None:
+        with rolled_back("lite"):
+            before = echo.enqueue()
+            connections["lite"].cursor().executescript("CREATE TEMP TABLE t (n NOT NULL)")
+            after = echo.enqueue()
+        with self.assertRaises(Error), atomic("lite"):
+            undone = echo.enqueue()
+            sql("INSERT OR ROLLBACK INTO t VALUES (NULL)", "lite")
+        self.expect("ready", before, after)
+        self.expect("cancelled", undone)
+
+    def test_ddl_commits_in_mysql(self) -> None:
+        for kind, state in (("TABLE", "ready"), ("TEMPORARY TABLE", "cancelled")):
+            with rolled_back(), mock.patch.object(connections["default"], "vendor", "mysql"):
+                result = echo.enqueue()
+                sql(f"CREATE {kind} t (n int)")
+            self.expect(state, result)
+
+    def test_a_transaction_in_raw_sql_gets_a_warning(self) -> None:
+        self.configure(WARNINGS="error")
+        for using in ("default", "lite"):
+            sql("BEGIN", using)
+            self.assertRaisesRegex(HoldfastError, "enqueue_outside_transaction", echo.enqueue)
+            sql("COMMIT", using)
+            self.expect("ready", echo.enqueue())
+
+    def test_a_plain_client_warns_in_atomic(self) -> None:
+        with atomic(), self.assertLogs("holdfast_queue") as logs:
+            self.assertEqual(self.hf.get_job(self.hf.enqueue(self.prefix, 1)).state, "ready")
+        self.assertIn("enqueue_outside_transaction", logs.output[0])
+        self.configure(WARNINGS="error")
+        with atomic():
+            for add in (self.hf.enqueue, self.hf.enqueue_many, self.hf.submit):
+                self.assertRaisesRegex(HoldfastError, "enqueue_outside", add, self.prefix, [1])
+            self.expect("ready", alert.enqueue())
+            self.hf.enqueue_pending(self.prefix, 1).release()
+            for using in ("default", "lite"):
+                with atomic(using):
+                    transaction.on_commit(lambda: self.hf.enqueue(self.prefix, 1), using)
+        self.assertEqual(self.hf.get_queue(self.prefix).counts.ready, 3)
 
     def test_a_task_can_opt_out(self) -> None:
         for database in ("", "default"):

@@ -76,6 +76,7 @@ from .._transport._pending_jobs import PendingJobs
 from .._transport._producer import Producer
 from .._transport._receipts import Submitted
 from . import _batches, _bulk_tasks, _groups, _history, _jobs, _push, _queues, _schedules
+from ._atomic import warn_if_atomic
 from ._batch import Batch
 from ._bulk_tasks import TaskOptions
 from ._groups import GroupInfo
@@ -292,6 +293,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         **options: Unpack[JobOptions],
     ) -> EnqueueResult:
         """Like enqueue, and also tells whether the job was a duplicate."""
+        warn_if_atomic(self._warnings, queue)
         return self._add(queue, self._spec(data, options, queue), self._limit(timeout))
 
     def _add(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
@@ -396,6 +398,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         self._follow_gevent()
         if not specs:
             return []
+        warn_if_atomic(self._warnings, queue)
         results: list[Any] = self._producer.add_many(_checks.text(queue, "queue"), specs, limit)
         for result in results:
             if isinstance(result, BaseException):
@@ -417,6 +420,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         It waits only while 10,000 jobs or 64 MiB are unanswered. When the process exits, it waits
         5 s for the answers; call close() to be sure. Like enqueue_many, it sends jobs in batches.
         """
+        warn_if_atomic(self._warnings, queue)
         return self._submit(queue, self._spec(data, options, queue), self._limit(timeout))
 
     def _spec(self, data: Any, options: JobOptions, queue: object = None) -> Any:

@@ -18,6 +18,12 @@ _DOUBT = re.compile(
     r"|WHERE|AND|OR|NOT|IN|ANY|ALL|EXISTS|AS|BY|HAVING|UNION|WHEN|THEN|ELSE|OVER|FILTER|CAST"
     r'|COALESCE|COUNT|SUM|MIN|MAX|AVG|LOWER|UPPER|NOW)\b)\w+["`]?\s*\('
 )
+_COMMIT = re.compile(r"(?i)(^|;)\s*COMMIT\b|^\s*END\b")
+_ROLLBACK = re.compile(r"(?i)\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*")
+_DDL = r"(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY\b)|ALTER|RENAME|TRUNCATE|GRANT|REVOKE"
+_MYSQL_COMMIT = re.compile(
+    rf"(?i)(^|;)\s*({_DDL}|BEGIN|START|LOCK|ANALYZE|CHECK|OPTIMIZE|REPAIR|FLUSH)\b"
+)
 _DEPTH_MAX, _WIDTH_MAX = 10, 200  # of the search in a step's function
 # These lead to every connection, whatever the function does.
 _NOT_SEARCHED = ("django.", "asgiref.local", "holdfast_queue", "_contextvars", "logging")
@@ -34,6 +40,15 @@ def classify(sql: object) -> Writes:
     if _WRITE.match(code):
         return Writes.SEEN
     return Writes.NONE if _READ.match(code) and not _DOUBT.search(code) else Writes.UNKNOWN
+
+
+def may_commit(sql: object, vendor: str) -> bool:
+    code = _TEXT.sub(" ", str(sql))
+    return bool(_COMMIT.search(code) or (vendor == "mysql" and _MYSQL_COMMIT.search(code)))
+
+
+def is_rollback(sql: object) -> bool:
+    return bool(_ROLLBACK.fullmatch(str(sql)))
 
 
 def _names(code: CodeType) -> set[str]:

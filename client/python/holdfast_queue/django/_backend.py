@@ -18,7 +18,7 @@ from .._client._client import Client
 from .._job._job_info import JobInfo
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from ._message import Message, UnknownTask
-from ._pending_tasks import AT_ONCE, add_job, note_read
+from ._pending_tasks import AT_ONCE, add_at_once, add_job, note_read
 from ._periodic import check_days, declared
 from ._receipts import note_job, receipts, refusal_of
 from ._search import NotLocated, follow, read_job, search
@@ -99,7 +99,7 @@ class HoldfastBackend(BaseTaskBackend):
             return add_job(settings, message, options)
         queue, body = settings.queue(message.queue_name), message.encode()
         if not waits:
-            return self.client.enqueue(queue, body, **options)
+            return add_at_once(self.client, queue, body, options)
         connection = connections[settings.database]
         # A nested block would cost a savepoint, or let a ValueError undo the caller's transaction.
         is_alone = connection.get_autocommit()

@@ -112,12 +112,13 @@ def has_failed(connection: Any) -> bool:
 
 
 def is_in_manual_transaction(connection: Any) -> bool:
-    """Whether autocommit is off outside `atomic`, unless the driver is known to be idle."""
-    if connection.autocommit or connection.in_atomic_block or connection.connection is None:
+    """Whether a transaction may be open outside `atomic`, after BEGIN or without autocommit."""
+    driver = vars(connection)["connection"]  # A step would count the attribute as a write.
+    if connection.in_atomic_block or driver is None:
         return False
     if connection.vendor == "postgresql":
-        return _postgres_status(connection.connection) != _IDLE
-    return bool(getattr(connection.connection, "in_transaction", True))
+        return _postgres_status(driver) in (_IN_TRANSACTION, _IN_FAILED_TRANSACTION)
+    return bool(getattr(driver, "in_transaction", not connection.autocommit))
 
 
 def _is_in_transaction(connection: Any) -> bool:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import inspect
 import time
-import traceback
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from django.db import connections
 
+from .._client._atomic import follows_other_commit, is_atomic
+from .._client._client import Client
 from .._client._pending import PendingJob
 from .._job._transactions import note_write
 from .._model._errors import HoldfastError
@@ -16,7 +16,7 @@ from .._model._job_fields import JobOptions
 from ._isolation import is_in_manual_transaction
 from ._message import Message
 from ._settings import Settings
-from ._transaction_watch import PendingTask, is_atomic, watch, watched
+from ._transaction_watch import PendingTask, watch, watched
 
 T = TypeVar("T")
 
@@ -43,7 +43,7 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
     if atomic := list(filter(is_atomic, used)):
         if job := _add_pending(settings, queue, body, options):
             task = PendingTask(job, message.path, queue, len(atomic))
-            task.is_committed = len(used) > len(atomic) and _follows_other_commit(atomic)
+            task.is_committed = len(used) > len(atomic) and follows_other_commit(atomic)
             for connection in atomic:
                 watch(connection, message.result_id(job.id), task)
                 note_write(connection)
@@ -52,16 +52,12 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
     elif any(map(is_in_manual_transaction, used)):
         # Such a program need not commit again, and a pending job would then be lost.
         warn("enqueue_outside_transaction", queue, "A task waits for a commit only in atomic().")
-    return settings.client.enqueue(queue, body, **options)
+    return add_at_once(settings.client, queue, body, options)
 
 
-def _follows_other_commit(atomic: list[Any]) -> bool:
-    """Whether an on_commit callback of a database outside `atomic` is running."""
-    return any(
-        frame.f_code.co_name == "run_and_clear_commit_hooks"
-        and frame.f_locals.get("self") not in atomic
-        for frame, _ in traceback.walk_stack(inspect.currentframe())
-    )
+def add_at_once(client: Client, queue: str, body: bytes, options: JobOptions) -> int:
+    """Like Client.enqueue, without its warning about an open transaction."""
+    return client._add(queue, client._spec(body, options, queue), client.timeout).id
 
 
 def _add_pending(

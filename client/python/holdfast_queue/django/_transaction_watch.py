@@ -2,7 +2,8 @@
 
 Django has no hook for rollbacks: it only discards the callbacks of on_commit. But it also discards
 them after a commit, if an earlier callback raises or the response to COMMIT is lost. To tell these
-apart, this wraps the methods through which every database backend ends a transaction.
+apart, this wraps the methods through which every database backend ends a transaction. It also
+reads the statements that run while a task waits, because raw SQL can end one too.
 """
 
 from __future__ import annotations
@@ -15,7 +16,9 @@ from typing import Any, Callable
 
 from django.db import DatabaseError
 
+from .._client._atomic import is_atomic
 from .._client._pending import PendingJob, abandon, settle
+from .._job._writes import is_rollback, may_commit
 from .._transport._pending_jobs import CANCEL, RELEASE
 from ._isolation import has_failed
 
@@ -42,17 +45,6 @@ class PendingTask:
     is_rolled_back: bool = False
     reads: int = 0
     first_read_at: float = 0.0
-
-
-def is_atomic(connection: Any) -> bool:
-    """Inside TestCase's own blocks, the outermost savepoint stands for the transaction."""
-    blocks = connection.atomic_blocks
-    if not any(block._from_testcase for block in blocks):
-        return bool(connection.in_atomic_block)
-    for block, savepoint in zip(reversed(blocks), reversed(connection.savepoint_ids)):
-        if block._from_testcase or savepoint:
-            return not block._from_testcase
-    return False
 
 
 def watch(connection: Any, result_id: str, task: PendingTask) -> None:
@@ -88,6 +80,7 @@ class _Watch:
         for name in _WRAPPED:
             wrapper = functools.partial(getattr(self, name), getattr(connection, name))
             setattr(connection, name, wrapper)
+        connection.execute_wrappers.insert(0, self._execute)  # Django pops its own from the end.
 
     @property
     def tasks(self) -> dict[str, PendingTask]:
@@ -95,6 +88,42 @@ class _Watch:
         if self._pid != os.getpid():
             self._pid, self._tasks, self._tasks_before = os.getpid(), {}, {}
         return self._tasks
+
+    def _execute(self, execute: Any, sql: Any, params: Any, many: bool, context: Any) -> Any:
+        if not self.tasks:
+            return execute(sql, params, many, context)
+        # MySQL commits before DDL, even if that then fails.
+        if may_commit(sql, self._connection.vendor) and not has_failed(self._connection):
+            self._keep_tasks()
+        self._notice_sqlite_commit()
+        try:
+            result = execute(sql, params, many, context)
+        except DatabaseError:
+            if self._is_idle_sqlite():  # Some errors roll back the whole transaction.
+                self._end(CANCEL)
+            raise
+        if is_rollback(sql):
+            self._end(CANCEL)
+        return result
+
+    def _is_idle_sqlite(self) -> bool:
+        if self._connection.vendor != "sqlite":
+            return False
+        driver = vars(self._connection)["connection"]  # A step counts the attribute as a write.
+        try:
+            return driver is not None and not driver.in_transaction
+        except self._connection.Database.Error:  # It is closed.
+            return False
+
+    def _notice_sqlite_commit(self) -> None:
+        """After COMMIT or executescript, SQLite commits each further statement of the block."""
+        if not self._commit_failed and self._is_idle_sqlite():
+            self._keep_tasks()
+
+    def _keep_tasks(self) -> None:
+        """They still wait for the end of the block, but a rollback no longer cancels them."""
+        for task in self.tasks.values():
+            task.is_committed = True
 
     def _commit(self, commit: Callable[[], None]) -> None:
         action = CANCEL if self.tasks and has_failed(self._connection) else RELEASE
@@ -109,6 +138,7 @@ class _Watch:
         self._end(action)
 
     def _rollback(self, rollback: Callable[[], None]) -> None:
+        self._notice_sqlite_commit()
         rollback()
         self._end(CANCEL)
 
@@ -158,8 +188,8 @@ class _Watch:
                 released.append(task.job)
                 if task.is_rolled_back:
                     log.warning(
-                        "task %s (job %d) runs despite a rollback, because another database has "
-                        "committed or its result was polled",
+                        "task %s (job %d) runs despite a rollback, because raw SQL or another "
+                        "database has committed, or its result was polled",
                         task.name,
                         task.job.id,
                     )
