@@ -8,7 +8,10 @@ import static org.springframework.transaction.TransactionDefinition.PROPAGATION_
 import com.zaxxer.hikari.HikariDataSource;
 import io.holdfast.HoldfastException;
 import io.holdfast.v1.QueueCounts;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import jakarta.transaction.Synchronization;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransactionRollbackException;
@@ -17,6 +20,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.h2.jdbc.JdbcConnection;
 import org.hibernate.Session;
 import org.junit.jupiter.api.Test;
@@ -24,6 +28,8 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.orm.jpa.EntityManagerFactoryUtils;
+import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -202,6 +208,50 @@ class PendingTest extends TransactionCase {
         .hasRootCauseMessage("reconnected");
     holdfast.advance(Duration.ofSeconds(61));
     assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
+  }
+
+  private static <T> T replacing(Class<T> type, T real, String name, Supplier<Object> result) {
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
+        (proxy, method, arguments) ->
+            method.getName().equals(name) ? result.get() : method.invoke(real, arguments)));
+  }
+
+  @Test
+  void lostResponseKeepsItsJobUnderAnotherJpaProvider() {
+    EntityManagerFactory real = entities.getEntityManagerFactory();
+    EntityManagerFactory other = replacing(EntityManagerFactory.class, real, "createEntityManager",
+        () -> replacing(EntityManager.class, real.createEntityManager(), "getDelegate", () -> ""));
+    var transactions = new TransactionTemplate(new JpaTransactionManager(other));
+    assertThatThrownBy(() -> transactions.executeWithoutResult(transaction -> {
+      EntityManagerFactoryUtils.getTransactionalEntityManager(other)
+          .persist(Shop.Customer.named("anna"));
+      jobs.enqueue("mail", "anna");
+      FaultyDriver.AT_COMMIT.set(new SQLTransientConnectionException("reconnected", "25S03"));
+    })).hasRootCauseMessage("reconnected");
+    assertThatThrownBy(() -> transactions.executeWithoutResult(transaction -> {
+      jobs.enqueue("mail", "ben");
+      failToEnqueue();
+    })).hasMessageContaining("rollback-only");
+    transactions.executeWithoutResult(transaction -> {
+      jobs.enqueue("mail", "cleo");
+      transaction.setRollbackOnly();
+    });
+    holdfast.advance(Duration.ofSeconds(61));
+    assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
+  }
+
+  @Test
+  void dataWithOnlyPrivateFieldsIsRejected() {
+    class Hidden {
+      private final String to = "anna";
+    }
+
+    record Empty() {}
+
+    assertThatThrownBy(() -> jobs.enqueue("mail", new Hidden()))
+        .isInstanceOf(IllegalArgumentException.class).hasMessageContaining("Hidden");
+    jobs.enqueueAll("mail", List.of(new Empty(), new Properties()));
+    assertThat(counts().getReady()).isEqualTo(2);
   }
 
   @Test

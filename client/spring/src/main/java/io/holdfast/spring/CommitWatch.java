@@ -35,6 +35,7 @@ final class CommitWatch {
   private final List<Runnable> atStop = new ArrayList<>();
   private boolean hasRolledBack;
   private boolean isInDoubt;
+  private boolean missesJpaCommit;
 
   /** Watches the thread's connections, as far as reflection reaches them. */
   CommitWatch() {
@@ -43,7 +44,7 @@ final class CommitWatch {
         if (held instanceof ConnectionHolder holder) {
           watchJdbc(holder);
         } else if (ClassUtils.hasMethod(held.getClass(), "getEntityManager")) {
-          watchHibernate(StepWatch.call(StepWatch.call(held, "getEntityManager"), "getDelegate"));
+          watchJpa(StepWatch.call(held, "getEntityManager"));
         }
       } catch (RuntimeException error) {
         LOG.debug("could not watch the commit of a resource", error);
@@ -62,14 +63,24 @@ final class CommitWatch {
     return hasRolledBack;
   }
 
-  /** Returns whether the commit has failed, but may have happened. */
+  /** Returns whether a commit that Spring reports as failed may have happened. */
   boolean isInDoubt() {
-    return isInDoubt;
+    return isInDoubt || missesJpaCommit;
   }
 
   private void watchJdbc(ConnectionHolder holder) {
     if ((boolean) StepWatch.call(holder, "isTransactionActive")) { // JPA commits elsewhere.
       replace(holder.getConnection(), one -> StepWatch.call(holder, "setConnection", one));
+    }
+  }
+
+  private void watchJpa(Object entities) {
+    try {
+      watchHibernate(StepWatch.call(entities, "getDelegate"));
+    } catch (RuntimeException otherProvider) {
+      // Under JTA, whose status is reliable, getTransaction throws.
+      missesJpaCommit |=
+          (boolean) StepWatch.call(StepWatch.call(entities, "getTransaction"), "isActive");
     }
   }
 

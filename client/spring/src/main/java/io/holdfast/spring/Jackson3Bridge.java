@@ -1,5 +1,6 @@
 package io.holdfast.spring;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.JavaType;
@@ -7,9 +8,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.StringWriter;
+import java.lang.reflect.Modifier;
+import java.util.Arrays;
 import org.springframework.beans.factory.BeanFactory;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.util.JsonGeneratorDelegate;
+import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -40,7 +44,28 @@ final class Jackson3Bridge extends ObjectMapper {
     } catch (JacksonException error) {
       throw new IOException(error.getMessage(), error);
     }
-    output.writeRawValue(json.toString());
+    String text = json.toString();
+    if ((text.equals("{}") || text.equals("{ }")) && value != null && hasState(value.getClass())) {
+      requireProperties(value);
+    }
+    output.writeRawValue(text);
+  }
+
+  /** Unlike Jackson 2, Jackson 3 accepts a class whose fields are all hidden from it. */
+  private void requireProperties(Object value) throws IOException {
+    try {
+      mapper.writer().with(SerializationFeature.FAIL_ON_EMPTY_BEANS).writeValueAsString(value);
+    } catch (JacksonException error) {
+      throw new IOException("JSON would lose the contents of a " + value.getClass().getName()
+          + "; give it getters, or convert it to a record", error);
+    }
+  }
+
+  private static boolean hasState(Class<?> type) {
+    return type != null && (hasState(type.getSuperclass())
+        || Arrays.stream(type.getDeclaredFields()).anyMatch(field ->
+            (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0
+                && !field.isSynthetic() && !field.isAnnotationPresent(JsonIgnore.class)));
   }
 
   @Override

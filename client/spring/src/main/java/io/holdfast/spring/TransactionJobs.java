@@ -85,6 +85,7 @@ final class TransactionJobs implements TransactionSynchronization {
   @Override
   public void beforeCommit(boolean readOnly) {
     if (failure != null) {
+      cancelFrom(0);
       // After a TransactionException, Spring would skip the rollback.
       throw new IllegalStateException(
           "the transaction is rollback-only, because it could not add a job", failure);
