@@ -242,7 +242,7 @@ void FakeEngine::CancelReserve(ReserveId id) {
 void FakeEngine::Ask(Query query, QueryDone done) {
   absl::MutexLock lock(&mutex_);
   Post([this, query = std::move(query), done = std::move(done)]() mutable {
-    std::move(done)(on_query(query));
+    std::move(done)(on_query ? on_query(query) : FailedQuery(absl::UnavailableError("no script")));
   });
 }
 

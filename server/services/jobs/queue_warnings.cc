@@ -11,8 +11,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/warnings/warning_table.h"
+#include "server/api/key_rival.h"
 #include "server/api/message_view.h"
 #include "server/api/setting_warnings.h"
 #include "server/api/warning_read.h"
@@ -29,6 +31,7 @@ constexpr uint32_t kReviewedFields =
     kFieldOf<&QueueOptions::group_runs> | kFieldOf<&QueueOptions::group_max_reserved>;
 constexpr uint32_t kReviewedRowsMax = 1000;
 constexpr uint64_t kReviewedLetterBytesMax = 1 << 20;
+constexpr uint64_t kReviewedKickBytesMax = 4 << 20;
 // For each kind of thing. A rejection's message must fit into a gRPC trailer.
 constexpr size_t kDeletedNamesBytesMax = 300;
 // Long enough for an election.
@@ -187,7 +190,97 @@ class DeletionReview : public std::enable_shared_from_this<DeletionReview> {
   std::vector<std::string> parts_;
 };
 
+// Reads the queue, then the jobs to kick, then who has their keys. It ends at the first rival.
+class KickReview : public std::enable_shared_from_this<KickReview> {
+ public:
+  explicit KickReview(ChangeReview review) : review_(std::move(review)) {}
+
+  void Begin(const v1::KickRequest& request) {
+    limit_ = std::min(request.max_jobs(), kJobsCheckedForRivalsMax);
+    Read(QueueQuery{.queue = request.queue(), .stale = true}, &KickReview::OnQueue);
+  }
+
+  void Begin(const v1::KickJobsRequest& request) {
+    for (const uint64_t id : request.job_ids()) {
+      if (ids_.size() < kJobsCheckedForRivalsMax) ids_.emplace_back(id);
+    }
+    if (ids_.empty()) return End();
+    Read(JobQuery{.job = ids_.front(), .stale = true, .with_payload = false},
+         &KickReview::OnFirstJob);
+  }
+
+ private:
+  void Read(Query query, void (KickReview::*next)(const QueryResult&)) {
+    const absl::Duration left = deadline_ - MonotonicTime::Now();
+    if (left <= absl::ZeroDuration()) return End();
+    AskForWarning(
+        review_.engine, review_.call, std::move(query),
+        [self = shared_from_this(), next](const QueryResult& read) { (*self.*next)(read); }, left);
+  }
+
+  void OnFirstJob(const QueryResult& read) {
+    if (read.jobs.empty()) return CheckNext();
+    Read(QueueQuery{.queue = read.jobs.front().queue, .stale = true}, &KickReview::OnQueue);
+  }
+
+  void OnQueue(const QueryResult& read) {
+    if (read.queues.empty() || read.queues.front().dedup_count == 0) return End();
+    if (!ids_.empty()) return CheckNext();
+    Read(JobListQuery{.queue = read.queues.front().name,
+                      .state = JobState::kBuried,
+                      .after = {},
+                      .limit = limit_,
+                      .payload_bytes_max = kReviewedKickBytesMax,
+                      .stale = true},
+         &KickReview::OnJobs);
+  }
+
+  void OnJobs(const QueryResult& read) {
+    jobs_ = read.jobs;
+    CheckNext();
+  }
+
+  void CheckNext() {
+    for (; !jobs_.empty(); jobs_.pop_back()) {
+      if (const auto query = QueryForRivalOf(jobs_.back())) return Read(*query, &KickReview::OnKey);
+    }
+    if (ids_.empty()) return End();
+    const JobId id = ids_.back();
+    ids_.pop_back();
+    Read(JobQuery{.job = id, .stale = true}, &KickReview::OnJobs);
+  }
+
+  void OnKey(const QueryResult& read) {
+    const JobView& job = jobs_.back();
+    if (const std::string detail = DescribeRival(job, read); !detail.empty()) {
+      warnings_.Add(kWarnKickDoublesJob, job.queue,
+                    MayInspectReviewed(review_, job.queue) ? detail : "");
+      return End();
+    }
+    jobs_.pop_back();
+    CheckNext();
+  }
+
+  void End() const { review_.proceed(warnings_); }
+
+  const ChangeReview review_;
+  const MonotonicTime deadline_ = MonotonicTime::Now() + kWarningReadTimeout;
+  uint32_t limit_ = 0;
+  std::vector<JobId> ids_;     // not read yet
+  std::vector<JobView> jobs_;  // not checked yet
+  CallWarnings warnings_;
+};
+
 }  // namespace
+
+void ReviewKick(const v1::KickRequest& request, const ChangeReview& review) {
+  if (request.from() == v1::KICK_FROM_DELAYED) return review.proceed(CallWarnings());
+  std::make_shared<KickReview>(review)->Begin(request);
+}
+
+void ReviewKick(const v1::KickJobsRequest& request, const ChangeReview& review) {
+  std::make_shared<KickReview>(review)->Begin(request);
+}
 
 void ReviewQueueUpdate(const v1::UpdateQueueRequest* request, const PutQueueOptionsCommand& put,
                        const ChangeReview& review) {

@@ -30,6 +30,10 @@ void ReviewQueueUpdate(const v1::UpdateQueueRequest* request, const PutQueueOpti
 void ReviewDefaultRetry(const v1::RetryPolicy* policy, const ChangeReview& review);
 void ReviewGroupUpdate(const UpdateGroupCommand& update, const ChangeReview& review);
 void ReviewQueueResume(const std::string& queue, const ChangeReview& review);
+// These look for a buried job whose dedup key another job has taken. They check the first 100 jobs,
+// and only if the first one's queue has keys. They never reject. REQUIRES: the request is valid.
+void ReviewKick(const v1::KickRequest& request, const ChangeReview& review);
+void ReviewKick(const v1::KickJobsRequest& request, const ChangeReview& review);
 // Call this after a kick that found no buried job. It never rejects.
 void ReviewEmptyKick(const std::string& queue, const ChangeReview& review);
 // The warning names schedules, subscribers and batches only if the caller may inspect the queue.

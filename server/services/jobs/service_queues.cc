@@ -18,8 +18,8 @@ namespace {
 
 // Kicks in steps of kKickMax until nothing is left to kick or to ask for.
 void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
-            v1::KickResponse* response, const Command& command) {
-  auto go_on = [engine, call, request, response](ExecuteResult result) {
+            v1::KickResponse* response, const Command& command, const CallWarnings& foreseen) {
+  auto go_on = [engine, call, request, response, foreseen](ExecuteResult result) {
     if (const auto failure = WholeFailure(result, 0)) {
       call->Finish(failure->ToGrpc());
       return;
@@ -29,6 +29,7 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
     response->set_skipped_sleeping(result.outcome.number.sleepers());
     response->set_replayed(result.outcome.replayed);
     FillWarnings(result.outcome.warnings, response->mutable_warnings());
+    if (!result.outcome.replayed) foreseen.Report(response->mutable_warnings());
     if (response->kicked_jobs() == 0 && request->from() != v1::KICK_FROM_DELAYED) {
       const auto finish = [call, response](const CallWarnings& warnings) {
         warnings.Report(response->mutable_warnings());
@@ -45,7 +46,7 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
     CHECK(ToCommand(*request, &next) == nullptr);
     std::get<KickCommand>(next.body).bound =
         static_cast<uint32_t>(std::min<uint64_t>(left, kKickMax));
-    KickOn(engine, call, request, response, next);
+    KickOn(engine, call, request, response, next, CallWarnings());
   };
   engine->Execute(command, go_on, ClientOf(call));
 }
@@ -84,7 +85,11 @@ void HoldfastService::Kick(rpc::Call* call, const v1::KickRequest* request,
   }
   // Later steps only warn, because the first has already changed something.
   command.rejects = RejectionsOf(call);
-  KickOn(EngineOf(call), call, request, response, command);
+  Engine* const engine = EngineOf(call);
+  const auto write = [engine, call, request, response, command](const CallWarnings& warnings) {
+    KickOn(engine, call, request, response, command, warnings);
+  };
+  ReviewKick(*request, {engine, call, write});
 }
 
 void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* request,

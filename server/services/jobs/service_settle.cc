@@ -11,6 +11,7 @@
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/key_delete.h"
+#include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
@@ -31,25 +32,15 @@ void Settle(Engine* engine, const WallShift& wall_shift, rpc::Call* call, const 
 }
 
 // KickJobs and DeleteJobs.
-template <class Request, class Response>
-void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response,
-               RecentCancels* cancels = nullptr) {
-  Command command;
-  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
-  command.rejects = RejectionsOf(call);
-  return ExecuteUnary(engine, call, command, static_cast<size_t>(request.job_ids_size()),
-                      [response, cancels](const Outcome& outcome) {
-                        if (cancels != nullptr) cancels->Note(outcome);
-                        for (const ItemOutcome& item : outcome.items) {
-                          v1::JobResult* result = response->add_results();
-                          result->set_lease_continues(item.is_cancelled);
-                          if (item.code != OutcomeCode::kOk) {
-                            FailureOf(item.code).Fill(result->mutable_error());
-                          }
-                        }
-                        response->set_replayed(outcome.replayed);
-                        FillWarnings(outcome.warnings, response->mutable_warnings());
-                      });
+template <class Response>
+void FillJobResults(const Outcome& outcome, Response* response) {
+  for (const ItemOutcome& item : outcome.items) {
+    v1::JobResult* result = response->add_results();
+    result->set_lease_continues(item.is_cancelled);
+    if (item.code != OutcomeCode::kOk) FailureOf(item.code).Fill(result->mutable_error());
+  }
+  response->set_replayed(outcome.replayed);
+  FillWarnings(outcome.warnings, response->mutable_warnings());
 }
 
 template <class Response>
@@ -150,15 +141,32 @@ void HoldfastService::AddSteps(rpc::Call* call, const v1::AddStepsRequest* reque
 void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
                                v1::KickJobsResponse* response) {
   if (!request->steps().empty()) return KickSteps(call, request, response);
-  return ActOnJobs(EngineOf(call), call, *request, response);
+  Command command;
+  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
+  command.rejects = RejectionsOf(call);
+  Engine* const engine = EngineOf(call);
+  const auto write = [engine, call, request, response, command](const CallWarnings& warnings) {
+    ExecuteUnary(engine, call, command, static_cast<size_t>(request->job_ids_size()),
+                 [response, warnings](const Outcome& outcome) {
+                   FillJobResults(outcome, response);
+                   if (!outcome.replayed) warnings.Report(response->mutable_warnings());
+                 });
+  };
+  ReviewKick(*request, {engine, call, write});
 }
 
 void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
                                  v1::DeleteJobsResponse* response) {
-  if (!request->has_key()) return ActOnJobs(EngineOf(call), call, *request, response, &cancels_);
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   command.rejects = RejectionsOf(call);
+  if (!request->has_key()) {
+    return ExecuteUnary(EngineOf(call), call, command, static_cast<size_t>(request->job_ids_size()),
+                        [this, response](const Outcome& outcome) {
+                          cancels_.Note(outcome);
+                          FillJobResults(outcome, response);
+                        });
+  }
   DeleteByKey(
       EngineOf(call), {"DeleteJobs", &request->key(), request->request_id()}, std::move(command),
       [this, call, request, response](const ExecuteResult& result) {

@@ -16,6 +16,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "catch_up_test",
     "jobs_test",
+    "kicks_test",
     "protocols_test",
     "queues_test",
     "schedules_test",

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "queue/model/command.h"
 #include "queue/model/command_warning.h"
 #include "queue/model/job.h"
+#include "server/api/key_rival.h"
 #include "server/api/message_filter.h"
 #include "server/services/manage/inspection/job_scan.h"
 
@@ -63,6 +65,20 @@ void WarnOfFailedBatches(BlockingEngine* engine, const manage::v1::TaskSpec& spe
   if (engine->Execute(command).outcome.code == OutcomeCode::kWarningRejected) {
     warnings->Add(kWarnBatchStaysFailed, spec.queue());
   }
+}
+
+void WarnOfRivals(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                  CallWarnings* warnings) {
+  const QueueResult found = engine->Ask(QueueQuery{.queue = spec.queue(), .stale = true});
+  if (found.queues.empty() || found.queues.front().dedup_count == 0) return;
+  uint32_t checked = 0;
+  VisitSelectedJobs(engine, spec, JobState::kBuried, [&](JobView& view) {
+    const JobResult whole = engine->Ask(JobQuery{.job = view.job.id, .stale = true});
+    const auto query = whole.jobs.empty() ? std::nullopt : QueryForRivalOf(whole.jobs.front());
+    const std::string detail = query.has_value() ? DescribeRival(view, engine->Ask(*query)) : "";
+    if (!detail.empty()) warnings->Add(kWarnKickDoublesJob, spec.queue(), detail);
+    return whole.status.ok() && detail.empty() && ++checked < kJobsCheckedForRivalsMax;
+  });
 }
 
 // A sentence about the job that the group's ready jobs must not overtake. Empty: there is none.
@@ -139,6 +155,7 @@ void FindTaskWarnings(BlockingEngine* engine, DeadLetterCensus* letters, const a
   if (caller.May(auth::Permission::kManage, spec.queue())) {
     WarnOfFailedBatches(engine, spec, warnings);
   }
+  if (caller.May(auth::Permission::kInspect, spec.queue())) WarnOfRivals(engine, spec, warnings);
   // Ids and failure groups name jobs that the caller has seen in this queue.
   if (spec.job_ids().empty() && spec.filter().error_group().empty()) {
     letters->WarnOfQueue(caller, spec.queue(), warnings);
