@@ -26,6 +26,11 @@ inline constexpr WarningKind kWarnCleanupPending = {
     "An aborted workflow with this dedup key has not added its on_abort job yet, so "
     "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
     "or let the cleanup undo only its own job's work."};
+inline constexpr WarningKind kWarnDedupWindowEnded = {
+    "dedup_window_ended", "0.4.0", true, true,
+    "An earlier job with this dedup key still waits, but its window of 5 minutes has "
+    "ended, so both will run. To keep one job, use the dedup scope done. If you want "
+    "both, set a dedup window."};
 inline constexpr WarningKind kWarnBatchSkipsDuplicate = {
     "batch_skips_duplicate", "0.4.0", true, true,
     "The job is a duplicate of one outside its batch, so the batch can send its "
@@ -367,6 +372,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnJobWithoutGroup,
     &kWarnDelayedJobOvertaken,
     &kWarnCleanupPending,
+    &kWarnDedupWindowEnded,
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
     &kWarnDuplicateOfCancelledJob,

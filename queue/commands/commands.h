@@ -119,9 +119,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
 // What EnqueueOne would do about the job's dedup key. A lease that has ended counts as running
 // until it is collected. In key_owners.cc.
 struct KeyForecast {
-  JobId owner = {};          // 0: the job is added, and replaces none
-  const Job* job = nullptr;  // the owner, if it is in its queue and NeedsOf has asked for it
-  bool replaces = false;     // otherwise, a job with an owner is a duplicate
+  JobId owner = {};             // 0: the job is added, and replaces none
+  const Job* job = nullptr;     // the owner, if it is in its queue and NeedsOf has asked for it
+  bool replaces = false;        // otherwise, a job with an owner is a duplicate
+  const Job* yields = nullptr;  // see KeyOwner::yields
 };
 KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine);
 // kOk, with the job and its queue, if the lease is valid.

@@ -263,7 +263,8 @@ KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const Mach
   const KeyOwner owner = ChooseKeyOwner(queue, spec, Joins::kNoBatch, machine, visit);
   return {.owner = owner.id,
           .job = owner.node == nullptr ? nullptr : &owner.node->job,
-          .replaces = owner.is_replaced};
+          .replaces = owner.is_replaced,
+          .yields = owner.yields == nullptr ? nullptr : &owner.yields->job};
 }
 
 ItemOutcome RepeatOf(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,

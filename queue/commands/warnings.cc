@@ -62,6 +62,18 @@ bool BatchSkipsDuplicate(const EnqueueCommand& command, const BatchChange& chang
   });
 }
 
+// A user who has chosen a scope or a window knows when the key ends.
+bool DoublesWaitingJob(const JobSpec& spec, const QueueState& queue, const MachineParts& machine) {
+  if (spec.dedup_scope != DedupScope::kNaming || spec.on_repeat != OnRepeat::kKeep ||
+      spec.dedup_window != LogDuration() ||
+      queue.record.options.dedup_window != kDefaultDedupWindow) {
+    return false;
+  }
+  const Job* const earlier = ForecastKey(queue, spec, machine).yields;
+  return earlier != nullptr && IsNamedByKey(*earlier) &&
+         (earlier->state == JobState::kReady || earlier->state == JobState::kDelayed);
+}
+
 // Adds the jobs to a copy of the queue's counts.
 bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
                      const MachineParts& machine) {
@@ -105,8 +117,13 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
     if (spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(ttl)) {
       WarnOnce(WarningCause::kDelayBeyondTtl, command.queue, found);
     }
-    if (!spec.dedup_key.empty() && OvertakesCleanup(command.queue, spec, machine)) {
+    if (spec.dedup_key.empty()) continue;
+    if (OvertakesCleanup(command.queue, spec, machine)) {
       WarnOnce(WarningCause::kCleanupPending, command.queue, found);
+    }
+    // A pending job takes its key only at its release.
+    if (queue != nullptr && command.pending.none() && DoublesWaitingJob(spec, *queue, machine)) {
+      WarnOnce(WarningCause::kDedupWindowEnded, command.queue, found);
     }
   }
   if (queue == nullptr) return;

@@ -111,6 +111,40 @@ TEST(Warnings, TrapWarnsOrIsRejectedAndCorrectCommandPasses) {
   }
 }
 
+TEST(Warnings, KeyThatOutlivesTheDefaultWindowWarnsOnlyIfItsJobWaits) {
+  const std::string keyed = "enqueue q key=k unique=naming";
+  const struct {
+    std::string between;
+    std::string repeat;
+    int64_t seconds;
+    bool warns;
+  } cases[] = {
+      {"enqueue q x3", keyed, 301, true},
+      {"reserve q|release 1/1 delay=900s", keyed, 301, true},
+      {"enqueue q", keyed, 299, false},
+      {"enqueue q", keyed + " repeat=replace", 301, false},
+      {"enqueue q", keyed + " window=300s", 301, false},
+      {"enqueue q", "enqueue q key=k", 301, false},
+      {"reserve q|bury 1/1", keyed, 301, false},
+      {"delete-job 1", keyed, 301, false},
+      {"options q dedup_window=60s", keyed, 301, false},
+  };
+  for (const auto& each : cases) {
+    SCOPED_TRACE(each.between + "|" + each.repeat);
+    std::vector<CommandWarning> expected;
+    if (each.warns) expected.push_back({WarningCause::kDedupWindowEnded, "q"});
+    for (const uint64_t hot_jobs : {0, 1}) {
+      MachineDriver driver(WarningDriverOptions({}, hot_jobs));
+      driver.Apply(ParsedForWarning("raise-level 8"), kTestOrigin);
+      for (const std::string& line : SplitWords(keyed + "|" + each.between, '|')) {
+        ASSERT_EQ(driver.Apply(ParsedForWarning(line), kTestOrigin).code, OutcomeCode::kOk) << line;
+      }
+      const LogTime later = kTestOrigin + LogDuration::Seconds(each.seconds);
+      EXPECT_TRUE(driver.Apply(ParsedForWarning(each.repeat), later).warnings == expected);
+    }
+  }
+}
+
 TEST(Warnings, ReleasedLevelsHaveNone) {
   MachineDriver driver(WarningDriverOptions({}, 0));
   driver.Apply(ParsedForWarning("raise-level 7"), kTestOrigin);

@@ -25,8 +25,9 @@ enum class WarningCause : uint8_t {
   kBatchStaysFailed = 6,
   kCancelBreaksOrder = 7,
   kCleanupPending = 8,
+  kDedupWindowEnded = 9,
 };
-inline constexpr size_t kWarningCauses = 9;
+inline constexpr size_t kWarningCauses = 10;
 
 struct CommandWarning {
   WarningCause cause = {};

@@ -58,6 +58,7 @@ inline constexpr LogDuration kLeaseShortest = LogDuration::Millis(1);
 inline constexpr LogDuration kLeaseLongest = LogDuration::Seconds(30 * 24 * 60 * 60);
 inline constexpr LogDuration kTtlShortest = LogDuration::Millis(1);
 inline constexpr LogDuration kTtlLongest = LogDuration::Seconds(3650 * 24 * 60 * 60);
+inline constexpr LogDuration kDefaultDedupWindow = LogDuration::Seconds(300);
 inline constexpr LogDuration kDedupWindowMax = LogDuration::Seconds(30 * 24 * 60 * 60);
 inline constexpr LogDuration kKeepFinishedMax = LogDuration::Seconds(90 * 24 * 60 * 60);
 
@@ -90,7 +91,7 @@ struct QueueOptions {
   uint64_t max_bytes = 0;     // sum of payload sizes; 0: no limit
   uint64_t max_reserved = 0;  // jobs leased at once, cluster wide; 0: no limit
   // How long a dedup key keeps answering with its first job; (0, kDedupWindowMax].
-  LogDuration dedup_window = LogDuration::Seconds(300);
+  LogDuration dedup_window = kDefaultDedupWindow;
   RateLimit max_rate = {};
   // Monitoring warns when a ready job is older. 0: the node's default. Changes no outcome.
   LogDuration alert_age = {};

@@ -17,7 +17,8 @@ namespace {
 constexpr const WarningKind* kKindsOfCauses[] = {
     &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,   &kWarnDelayedJobOvertaken,
     &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
-    &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending};
+    &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending,
+    &kWarnDedupWindowEnded};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {

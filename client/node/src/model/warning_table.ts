@@ -28,6 +28,13 @@ export const WARNING_KINDS = {
       "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, " +
       "or let the cleanup undo only its own job's work.",
   },
+  dedup_window_ended: {
+    fromServer: true,
+    rejectable: true,
+    text: "An earlier job with this dedup key still waits, but its window of 5 minutes has " +
+      "ended, so both will run. To keep one job, use the dedup scope done. If you want " +
+      "both, set a dedup window.",
+  },
   batch_skips_duplicate: {
     fromServer: true,
     rejectable: true,

@@ -28,6 +28,11 @@ WARNING_KINDS = {
         "An aborted workflow with this dedup key has not added its on_abort job yet, so "
         "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
         "or let the cleanup undo only its own job's work."),
+    "dedup_window_ended": WarningKind(
+        True, True,
+        "An earlier job with this dedup key still waits, but its window of 5 minutes has "
+        "ended, so both will run. To keep one job, use the dedup scope done. If you want "
+        "both, set a dedup window."),
     "batch_skips_duplicate": WarningKind(
         True, True,
         "The job is a duplicate of one outside its batch, so the batch can send its "

@@ -17,6 +17,10 @@ enum WarningKind {
       "An aborted workflow with this dedup key has not added its on_abort job yet, so "
           + "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
           + "or let the cleanup undo only its own job's work."),
+  DEDUP_WINDOW_ENDED("dedup_window_ended", true, true,
+      "An earlier job with this dedup key still waits, but its window of 5 minutes has "
+          + "ended, so both will run. To keep one job, use the dedup scope done. If you want "
+          + "both, set a dedup window."),
   BATCH_SKIPS_DUPLICATE("batch_skips_duplicate", true, true,
       "The job is a duplicate of one outside its batch, so the batch can send its "
           + "callbacks before that job has run. Make the batch strict."),
