@@ -5,10 +5,14 @@ from __future__ import annotations
 import inspect
 import sys
 import traceback
+from contextvars import ContextVar
 from typing import Any
 
 from .._model._checks import text
 from .._model._warnings import Warnings
+
+# Set while the Django backend adds a task that it has decided not to hold back.
+is_deliberate: ContextVar[bool] = ContextVar("holdfast_enqueue_at_once", default=False)
 
 
 def is_atomic(connection: Any) -> bool:
@@ -33,7 +37,7 @@ def follows_other_commit(atomic: list[Any]) -> bool:
 
 def warn_if_atomic(warnings: Warnings, queue: Any) -> None:
     """Call it before an enqueue that does not wait for a commit."""
-    if "django.db" not in sys.modules:
+    if "django.db" not in sys.modules or is_deliberate.get():
         return
     connections = getattr(sys.modules["django.db"], "connections", None)
     # Django caches `settings` at the first use of a database. Reading it earlier would freeze it.

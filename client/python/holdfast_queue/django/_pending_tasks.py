@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from django.db import connections
 
-from .._client._atomic import follows_other_commit, is_atomic
+from .._client._atomic import follows_other_commit, is_atomic, is_deliberate
 from .._client._client import Client
 from .._client._pending import PendingJob
 from .._job._transactions import note_write
@@ -56,8 +56,12 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
 
 
 def add_at_once(client: Client, queue: str, body: bytes, options: JobOptions) -> int:
-    """Like Client.enqueue, without its warning about an open transaction."""
-    return client._add(queue, client._spec(body, options, queue), client.timeout).id
+    """Calls Client.enqueue, which programs may wrap, without its warning about a transaction."""
+    token = is_deliberate.set(True)
+    try:
+        return client.enqueue(queue, body, **options)
+    finally:
+        is_deliberate.reset(token)
 
 
 def _add_pending(
