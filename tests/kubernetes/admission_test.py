@@ -41,7 +41,7 @@ class AdmissionTest(unittest.TestCase):
 
     def test_pods_that_may_run_as_root_are_refused(self):
         templates = pod_templates(render({"podSecurityContext": {"runAsNonRoot": False}}))
-        self.assertEqual(len(templates), 6)
+        self.assertEqual(len(templates), 7)
         for template in templates:
             with self.assertRaisesRegex(Refused, "violates PodSecurity.*restricted"):
                 self.create_pod(template)
