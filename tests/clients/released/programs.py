@@ -104,6 +104,11 @@ def django(holdfast: str, folder: pathlib.Path) -> None:
     test = RELEASE / "tests/clients/django_project/outbox_test.py"
     test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
                                              "Receipt.objects.get(pk=failed.id).token, failed.id"))
+    # This test compares today's SQL with the release's relay, which could not replace a function.
+    if (test := test.with_name("migrate_test.py")).exists():
+        test.write_text(test.read_text().replace(
+            "assertEqual(schema_of(table),",
+            'assertEqual(schema_of(table).replace("CREATE OR REPLACE FUNC", "CREATE FUNC"),'))
     # This test would build and install the release's own library.
     test.with_name("wheels_test.py").unlink(missing_ok=True)
     run(interpreter, "tests/clients/django_project/main.py", holdfast)
