@@ -75,8 +75,10 @@ class Nginx(Case):
         self.assertFalse(any(is_hinted(self.proxy.stub) for _ in range(6)))
 
     def test_large_token_reaches_the_node_and_errors_keep_their_reason(self) -> None:
+        # With warnings=error, the list of codes would also count toward the 16 KiB of headers.
+        env = {"HOLDFAST_TOKEN": "hf_" + "X" * 14_990, "HOLDFAST_WARNINGS": "warn"}
         done = CLUSTER.nodes[0].cli("queue", "list", "--endpoint", self.proxy.grpc, codes=[1],
-                                    env={"HOLDFAST_TOKEN": "hf_" + "X" * 14_990})
+                                    env=env)
         self.assertIn("NOT_AUTHENTICATED", done.stderr)
 
     def test_header_that_rejects_warnings_reaches_the_node(self) -> None:
