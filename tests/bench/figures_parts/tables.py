@@ -1,5 +1,6 @@
 """Turns each benchmark's JSON into tables and sentences. Incomplete results raise an error."""
 
+import math
 import statistics
 import textwrap
 from collections.abc import Sequence
@@ -20,7 +21,7 @@ SERVER_ROWS = {"1 producer": "1 producer", "64 producers, 64 conns": "64 produce
 SERVERS = {1: ("library", "light", "stubs", "Redis", "NATS", "NATS-sync", "RabbitMQ", "PostgreSQL"),
            3: ("library", "light", "stubs", "NATS")}
 FAULTS = {"nothing": "none", "kill -9": "the node is killed",
-          "cut off": "the node loses its network", "rolling restart": "a rolling restart"}
+          "cut off": "the node cannot reach the others", "rolling restart": "a rolling restart"}
 NEIGHBOURS = {"flood": "1,000 enqueues in flight", "closes": "18,000 workers disconnect",
               "delays": "500,000 delays end together", "16mib": "50 jobs of 16 MiB"}
 BACKLOG = {"fill: peak RSS": "peak memory while filling, MiB",
@@ -96,7 +97,7 @@ def libraries(results: report.Results, origin: Origin) -> Blocks:
     times = {"enqueue to start, ms": ("latency", "p50_ms"),
              "process start, ms": ("start", "p50_ms"), "busy worker, MiB": ("drain64", "mib")}
     return {
-        (README, "least lead"): shown(least, 2),
+        (README, "least lead"): shown(math.floor(10 * least) / 10, 2),  # It says "at least".
         (README, "unsynced Redis"): _unsynced_redis(results),
         (README, "libraries"): _paragraphs(
             report.leads(results, "library", _with_closest(results, loads, *main)),

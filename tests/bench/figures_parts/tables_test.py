@@ -58,7 +58,7 @@ class TablesTest(unittest.TestCase):
         self.assertIn("does not win", tables.libraries(results, ORIGIN)[README, "unsynced Redis"])
         for peer in ("node/bullmq", "python/dramatiq", "go/asynq"):
             results[f"{peer}/1s"]["lone"] = [{"rate": 800}] * 3
-        results["go/river/plain"]["drain64"] = [{"rate": 250}] * 3
+        results["go/river/plain"]["drain64"] = [{"rate": 238}] * 3
         results["go/holdfast/secure"]["lone"] = [{"rate": 30}] * 3
         blocks = tables.libraries(results, ORIGIN)
         self.assertEqual(blocks[README, "unsynced Redis"],
