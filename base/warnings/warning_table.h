@@ -12,6 +12,10 @@ inline constexpr WarningKind kWarnDelayBeyondTtl = {
     "delay_beyond_ttl", "0.4.0", true, true,
     "The job will expire before it can run, because its ttl includes its delay. Give "
     "the job a ttl that is longer than the delay."};
+inline constexpr WarningKind kWarnIdempotencyKeyIgnored = {
+    "idempotency_key_ignored", "0.4.0", false, true,
+    "Holdfast ignores the header Idempotency-Key, so a repeated call takes effect "
+    "again. Send the key as the field request_id."};
 inline constexpr WarningKind kWarnJobWithoutGroup = {
     "job_without_group", "0.4.0", true, true,
     "The queue is ordered by group, but the job has no group, so it can run beside or"
@@ -28,9 +32,9 @@ inline constexpr WarningKind kWarnCleanupPending = {
     "or let the cleanup undo only its own job's work."};
 inline constexpr WarningKind kWarnDedupWindowEnded = {
     "dedup_window_ended", "0.4.0", true, true,
-    "An earlier job with this dedup key still waits, but its window of 5 minutes has "
-    "ended, so both will run. To keep one job, use the dedup scope done. If you want "
-    "both, set a dedup window."};
+    "An earlier job with this dedup key still waits, but its window has ended, so "
+    "both will run. To keep one job, use the dedup scope done. If you want both, set "
+    "a dedup window."};
 inline constexpr WarningKind kWarnBatchSkipsDuplicate = {
     "batch_skips_duplicate", "0.4.0", true, true,
     "The job is a duplicate of one outside its batch, so the batch can send its "
@@ -45,6 +49,12 @@ inline constexpr WarningKind kWarnDuplicateOfCancelledJob = {
     "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
     "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
     "it with on_repeat replace, or use the dedup scope done."};
+inline constexpr WarningKind kWarnDuplicateOfRemovedJob = {
+    "duplicate_of_removed_job", "0.4.0", true, false,
+    "The job was dropped as a duplicate of one that a purge, a bulk deletion or a "
+    "cancelled batch may have removed. Its dedup key stays taken until its window "
+    "ends. To run removed jobs again, give them new keys, or use the dedup scope "
+    "done."};
 inline constexpr WarningKind kWarnJobRefused = {
     "job_refused", "0.4.0", false, true,
     "The queue has no room for at least one job. Without warnings=error, the HTTP "
@@ -122,6 +132,15 @@ inline constexpr WarningKind kWarnScheduleInOtherQueue = {
     "A schedule belongs to its queue, so this call adds a second one, and both will "
     "tick. If you meant to move the schedule, delete the old one. Otherwise, choose "
     "another name."};
+inline constexpr WarningKind kWarnScheduleHasTwin = {
+    "schedule_has_twin", "0.4.0", true, true,
+    "Another schedule of this queue adds the same job at the same times, and both "
+    "will tick. If you meant to rename the schedule, delete the old one."};
+inline constexpr WarningKind kWarnCronEitherDay = {
+    "cron_either_day", "0.4.0", true, true,
+    "The expression limits both the date and the weekday. It ticks when either "
+    "matches, but Spring and Celery require both. For the first Monday of a month, "
+    "write * as the date and MON#1 as the weekday."};
 inline constexpr WarningKind kWarnCronWeekdayNumbers = {
     "cron_weekday_numbers", "0.4.0", true, true,
     "The expression looks like Quartz's, where 1 is Sunday. Here 1 is Monday, so each"
@@ -148,8 +167,8 @@ inline constexpr WarningKind kWarnFilterNarrowed = {
     "values in one call, or give each subscription a different name."};
 inline constexpr WarningKind kWarnFilterRemoved = {
     "filter_removed", "0.4.0", true, true,
-    "A subscriber that is set again without its filter gets every job. To keep the "
-    "filter, repeat it in each call."};
+    "A subscriber that is set again without all of its filter gets more jobs. To keep"
+    " the filter, repeat it in each call."};
 inline constexpr WarningKind kWarnSubscribedTwice = {
     "subscribed_twice", "0.4.0", true, true,
     "Two subscribers have the same target, which will get each job that matches both "
@@ -299,6 +318,10 @@ inline constexpr WarningKind kWarnCallStartsLate = {
     "Nothing awaits a call yet, and it follows the then, catch or finally of another "
     "call. It starts only after that other call has ended. To run both at once, await"
     " them with Promise.all. Otherwise, await the first one earlier."};
+inline constexpr WarningKind kWarnEnqueueOutsideStep = {
+    "enqueue_outside_step", "0.4.0", false, false,
+    "The handler enqueues a job outside a step and then waits, so each replay adds it"
+    " again. Enqueue the job in a step, or make it a call or a follow-up."};
 inline constexpr WarningKind kWarnCallRepeated = {
     "call_repeated", "0.4.0", false, false,
     "After a failure, the handler has made a finished call again with the same data, "
@@ -342,6 +365,10 @@ inline constexpr WarningKind kWarnEnqueueOutsideTransaction = {
     "enqueue_outside_transaction", "0.4.0", false, true,
     "This enqueue is not part of the open transaction, so its job can run before the "
     "commit or after a rollback. Enqueue through the outbox."};
+inline constexpr WarningKind kWarnPendingUndecided = {
+    "pending_undecided", "0.4.0", false, false,
+    "A pending job was neither released nor cancelled, so it will run, also after a "
+    "rollback. Cancel the job when its transaction rolls back."};
 inline constexpr WarningKind kWarnPendingUnsupported = {
     "pending_unsupported", "0.4.0", false, true,
     "The cluster is below feature level 8, so a job that is enqueued in a transaction"
@@ -369,6 +396,7 @@ inline constexpr WarningKind kWarnOutboxOutsideTransaction = {
 
 inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,
+    &kWarnIdempotencyKeyIgnored,
     &kWarnJobWithoutGroup,
     &kWarnDelayedJobOvertaken,
     &kWarnCleanupPending,
@@ -376,6 +404,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
     &kWarnDuplicateOfCancelledJob,
+    &kWarnDuplicateOfRemovedJob,
     &kWarnJobRefused,
     &kWarnBatchStaysFailed,
     &kWarnKickDoublesJob,
@@ -393,6 +422,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnQueueDeleteRemovesMore,
     &kWarnResumeEndsPause,
     &kWarnScheduleInOtherQueue,
+    &kWarnScheduleHasTwin,
+    &kWarnCronEitherDay,
     &kWarnCronWeekdayNumbers,
     &kWarnFilterIsPlainText,
     &kWarnWorkQueueBecomesTopic,
@@ -431,6 +462,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnRetryKeepsFailure,
     &kWarnBranchOutsideStep,
     &kWarnCallStartsLate,
+    &kWarnEnqueueOutsideStep,
     &kWarnCallRepeated,
     &kWarnReceiveStillWaiting,
     &kWarnMessagesUnread,
@@ -441,6 +473,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnLargeNumberAsText,
     &kWarnMissingProperty,
     &kWarnEnqueueOutsideTransaction,
+    &kWarnPendingUndecided,
     &kWarnPendingUnsupported,
     &kWarnResultPolledInTransaction,
     &kWarnStepRolledBack,

@@ -15,6 +15,9 @@ var (
 	DelayBeyondTtl = Kind{"delay_beyond_ttl", true, true,
 		"The job will expire before it can run, because its ttl includes its delay. Give " +
 			"the job a ttl that is longer than the delay."}
+	IdempotencyKeyIgnored = Kind{"idempotency_key_ignored", false, true,
+		"Holdfast ignores the header Idempotency-Key, so a repeated call takes effect " +
+			"again. Send the key as the field request_id."}
 	JobWithoutGroup = Kind{"job_without_group", true, true,
 		"The queue is ordered by group, but the job has no group, so it can run beside or" +
 			" before earlier jobs. Set its group. A follow-up does not inherit one."}
@@ -27,9 +30,9 @@ var (
 			"that cleanup may undo the new job's work. Enqueue the new job from the cleanup, " +
 			"or let the cleanup undo only its own job's work."}
 	DedupWindowEnded = Kind{"dedup_window_ended", true, true,
-		"An earlier job with this dedup key still waits, but its window of 5 minutes has " +
-			"ended, so both will run. To keep one job, use the dedup scope done. If you want " +
-			"both, set a dedup window."}
+		"An earlier job with this dedup key still waits, but its window has ended, so " +
+			"both will run. To keep one job, use the dedup scope done. If you want both, set " +
+			"a dedup window."}
 	BatchSkipsDuplicate = Kind{"batch_skips_duplicate", true, true,
 		"The job is a duplicate of one outside its batch, so the batch can send its " +
 			"callbacks before that job has run. Make the batch strict."}
@@ -41,6 +44,11 @@ var (
 		"The job was dropped as a duplicate of a cancelled job, whose dedup key stays " +
 			"taken until its window ends. Neither job will run. To reschedule a job, enqueue " +
 			"it with on_repeat replace, or use the dedup scope done."}
+	DuplicateOfRemovedJob = Kind{"duplicate_of_removed_job", true, false,
+		"The job was dropped as a duplicate of one that a purge, a bulk deletion or a " +
+			"cancelled batch may have removed. Its dedup key stays taken until its window " +
+			"ends. To run removed jobs again, give them new keys, or use the dedup scope " +
+			"done."}
 	JobRefused = Kind{"job_refused", false, true,
 		"The queue has no room for at least one job. Without warnings=error, the HTTP " +
 			"status is 200 although that job is not added. Enqueue it again when workers have" +
@@ -101,6 +109,13 @@ var (
 		"A schedule belongs to its queue, so this call adds a second one, and both will " +
 			"tick. If you meant to move the schedule, delete the old one. Otherwise, choose " +
 			"another name."}
+	ScheduleHasTwin = Kind{"schedule_has_twin", true, true,
+		"Another schedule of this queue adds the same job at the same times, and both " +
+			"will tick. If you meant to rename the schedule, delete the old one."}
+	CronEitherDay = Kind{"cron_either_day", true, true,
+		"The expression limits both the date and the weekday. It ticks when either " +
+			"matches, but Spring and Celery require both. For the first Monday of a month, " +
+			"write * as the date and MON#1 as the weekday."}
 	CronWeekdayNumbers = Kind{"cron_weekday_numbers", true, true,
 		"The expression looks like Quartz's, where 1 is Sunday. Here 1 is Monday, so each" +
 			" job would run a day later. Write weekdays as names, such as MON-FRI."}
@@ -121,8 +136,8 @@ var (
 		"A subscriber has one filter, and the new one replaces the old one. List all " +
 			"values in one call, or give each subscription a different name."}
 	FilterRemoved = Kind{"filter_removed", true, true,
-		"A subscriber that is set again without its filter gets every job. To keep the " +
-			"filter, repeat it in each call."}
+		"A subscriber that is set again without all of its filter gets more jobs. To keep" +
+			" the filter, repeat it in each call."}
 	SubscribedTwice = Kind{"subscribed_twice", true, true,
 		"Two subscribers have the same target, which will get each job that matches both " +
 			"twice. Unsubscribe one of them, or give them filters that exclude each other."}
@@ -240,6 +255,9 @@ var (
 		"Nothing awaits a call yet, and it follows the then, catch or finally of another " +
 			"call. It starts only after that other call has ended. To run both at once, await" +
 			" them with Promise.all. Otherwise, await the first one earlier."}
+	EnqueueOutsideStep = Kind{"enqueue_outside_step", false, false,
+		"The handler enqueues a job outside a step and then waits, so each replay adds it" +
+			" again. Enqueue the job in a step, or make it a call or a follow-up."}
 	CallRepeated = Kind{"call_repeated", false, false,
 		"After a failure, the handler has made a finished call again with the same data, " +
 			"so its child runs twice. A retry wrapper inside a handler does this. Retry in " +
@@ -273,6 +291,9 @@ var (
 	EnqueueOutsideTransaction = Kind{"enqueue_outside_transaction", false, true,
 		"This enqueue is not part of the open transaction, so its job can run before the " +
 			"commit or after a rollback. Enqueue through the outbox."}
+	PendingUndecided = Kind{"pending_undecided", false, false,
+		"A pending job was neither released nor cancelled, so it will run, also after a " +
+			"rollback. Cancel the job when its transaction rolls back."}
 	PendingUnsupported = Kind{"pending_unsupported", false, true,
 		"The cluster is below feature level 8, so a job that is enqueued in a transaction" +
 			" cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster " +
@@ -297,6 +318,7 @@ var (
 // Kinds lists all rows.
 var Kinds = []Kind{
 	DelayBeyondTtl,
+	IdempotencyKeyIgnored,
 	JobWithoutGroup,
 	DelayedJobOvertaken,
 	CleanupPending,
@@ -304,6 +326,7 @@ var Kinds = []Kind{
 	BatchSkipsDuplicate,
 	FollowUpDropped,
 	DuplicateOfCancelledJob,
+	DuplicateOfRemovedJob,
 	JobRefused,
 	BatchStaysFailed,
 	KickDoublesJob,
@@ -321,6 +344,8 @@ var Kinds = []Kind{
 	QueueDeleteRemovesMore,
 	ResumeEndsPause,
 	ScheduleInOtherQueue,
+	ScheduleHasTwin,
+	CronEitherDay,
 	CronWeekdayNumbers,
 	FilterIsPlainText,
 	WorkQueueBecomesTopic,
@@ -359,6 +384,7 @@ var Kinds = []Kind{
 	RetryKeepsFailure,
 	BranchOutsideStep,
 	CallStartsLate,
+	EnqueueOutsideStep,
 	CallRepeated,
 	ReceiveStillWaiting,
 	MessagesUnread,
@@ -369,6 +395,7 @@ var Kinds = []Kind{
 	LargeNumberAsText,
 	MissingProperty,
 	EnqueueOutsideTransaction,
+	PendingUndecided,
 	PendingUnsupported,
 	ResultPolledInTransaction,
 	StepRolledBack,

@@ -8,6 +8,12 @@ export const WARNING_KINDS = {
     text: "The job will expire before it can run, because its ttl includes its delay. Give " +
       "the job a ttl that is longer than the delay.",
   },
+  idempotency_key_ignored: {
+    fromServer: false,
+    rejectable: true,
+    text: "Holdfast ignores the header Idempotency-Key, so a repeated call takes effect " +
+      "again. Send the key as the field request_id.",
+  },
   job_without_group: {
     fromServer: true,
     rejectable: true,
@@ -31,9 +37,9 @@ export const WARNING_KINDS = {
   dedup_window_ended: {
     fromServer: true,
     rejectable: true,
-    text: "An earlier job with this dedup key still waits, but its window of 5 minutes has " +
-      "ended, so both will run. To keep one job, use the dedup scope done. If you want " +
-      "both, set a dedup window.",
+    text: "An earlier job with this dedup key still waits, but its window has ended, so " +
+      "both will run. To keep one job, use the dedup scope done. If you want both, set " +
+      "a dedup window.",
   },
   batch_skips_duplicate: {
     fromServer: true,
@@ -54,6 +60,14 @@ export const WARNING_KINDS = {
     text: "The job was dropped as a duplicate of a cancelled job, whose dedup key stays " +
       "taken until its window ends. Neither job will run. To reschedule a job, enqueue " +
       "it with on_repeat replace, or use the dedup scope done.",
+  },
+  duplicate_of_removed_job: {
+    fromServer: true,
+    rejectable: false,
+    text: "The job was dropped as a duplicate of one that a purge, a bulk deletion or a " +
+      "cancelled batch may have removed. Its dedup key stays taken until its window " +
+      "ends. To run removed jobs again, give them new keys, or use the dedup scope " +
+      "done.",
   },
   job_refused: {
     fromServer: false,
@@ -166,6 +180,19 @@ export const WARNING_KINDS = {
       "tick. If you meant to move the schedule, delete the old one. Otherwise, choose " +
       "another name.",
   },
+  schedule_has_twin: {
+    fromServer: true,
+    rejectable: true,
+    text: "Another schedule of this queue adds the same job at the same times, and both " +
+      "will tick. If you meant to rename the schedule, delete the old one.",
+  },
+  cron_either_day: {
+    fromServer: true,
+    rejectable: true,
+    text: "The expression limits both the date and the weekday. It ticks when either " +
+      "matches, but Spring and Celery require both. For the first Monday of a month, " +
+      "write * as the date and MON#1 as the weekday.",
+  },
   cron_weekday_numbers: {
     fromServer: true,
     rejectable: true,
@@ -203,8 +230,8 @@ export const WARNING_KINDS = {
   filter_removed: {
     fromServer: true,
     rejectable: true,
-    text: "A subscriber that is set again without its filter gets every job. To keep the " +
-      "filter, repeat it in each call.",
+    text: "A subscriber that is set again without all of its filter gets more jobs. To keep" +
+      " the filter, repeat it in each call.",
   },
   subscribed_twice: {
     fromServer: true,
@@ -419,6 +446,12 @@ export const WARNING_KINDS = {
       "call. It starts only after that other call has ended. To run both at once, await" +
       " them with Promise.all. Otherwise, await the first one earlier.",
   },
+  enqueue_outside_step: {
+    fromServer: false,
+    rejectable: false,
+    text: "The handler enqueues a job outside a step and then waits, so each replay adds it" +
+      " again. Enqueue the job in a step, or make it a call or a follow-up.",
+  },
   call_repeated: {
     fromServer: false,
     rejectable: false,
@@ -481,6 +514,12 @@ export const WARNING_KINDS = {
     rejectable: true,
     text: "This enqueue is not part of the open transaction, so its job can run before the " +
       "commit or after a rollback. Enqueue through the outbox.",
+  },
+  pending_undecided: {
+    fromServer: false,
+    rejectable: false,
+    text: "A pending job was neither released nor cancelled, so it will run, also after a " +
+      "rollback. Cancel the job when its transaction rolls back.",
   },
   pending_unsupported: {
     fromServer: false,

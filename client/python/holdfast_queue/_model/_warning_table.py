@@ -14,6 +14,10 @@ WARNING_KINDS = {
         True, True,
         "The job will expire before it can run, because its ttl includes its delay. Give "
         "the job a ttl that is longer than the delay."),
+    "idempotency_key_ignored": WarningKind(
+        False, True,
+        "Holdfast ignores the header Idempotency-Key, so a repeated call takes effect "
+        "again. Send the key as the field request_id."),
     "job_without_group": WarningKind(
         True, True,
         "The queue is ordered by group, but the job has no group, so it can run beside or"
@@ -30,9 +34,9 @@ WARNING_KINDS = {
         "or let the cleanup undo only its own job's work."),
     "dedup_window_ended": WarningKind(
         True, True,
-        "An earlier job with this dedup key still waits, but its window of 5 minutes has "
-        "ended, so both will run. To keep one job, use the dedup scope done. If you want "
-        "both, set a dedup window."),
+        "An earlier job with this dedup key still waits, but its window has ended, so "
+        "both will run. To keep one job, use the dedup scope done. If you want both, set "
+        "a dedup window."),
     "batch_skips_duplicate": WarningKind(
         True, True,
         "The job is a duplicate of one outside its batch, so the batch can send its "
@@ -47,6 +51,12 @@ WARNING_KINDS = {
         "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
         "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
         "it with on_repeat replace, or use the dedup scope done."),
+    "duplicate_of_removed_job": WarningKind(
+        True, False,
+        "The job was dropped as a duplicate of one that a purge, a bulk deletion or a "
+        "cancelled batch may have removed. Its dedup key stays taken until its window "
+        "ends. To run removed jobs again, give them new keys, or use the dedup scope "
+        "done."),
     "job_refused": WarningKind(
         False, True,
         "The queue has no room for at least one job. Without warnings=error, the HTTP "
@@ -124,6 +134,15 @@ WARNING_KINDS = {
         "A schedule belongs to its queue, so this call adds a second one, and both will "
         "tick. If you meant to move the schedule, delete the old one. Otherwise, choose "
         "another name."),
+    "schedule_has_twin": WarningKind(
+        True, True,
+        "Another schedule of this queue adds the same job at the same times, and both "
+        "will tick. If you meant to rename the schedule, delete the old one."),
+    "cron_either_day": WarningKind(
+        True, True,
+        "The expression limits both the date and the weekday. It ticks when either "
+        "matches, but Spring and Celery require both. For the first Monday of a month, "
+        "write * as the date and MON#1 as the weekday."),
     "cron_weekday_numbers": WarningKind(
         True, True,
         "The expression looks like Quartz's, where 1 is Sunday. Here 1 is Monday, so each"
@@ -150,8 +169,8 @@ WARNING_KINDS = {
         "values in one call, or give each subscription a different name."),
     "filter_removed": WarningKind(
         True, True,
-        "A subscriber that is set again without its filter gets every job. To keep the "
-        "filter, repeat it in each call."),
+        "A subscriber that is set again without all of its filter gets more jobs. To keep"
+        " the filter, repeat it in each call."),
     "subscribed_twice": WarningKind(
         True, True,
         "Two subscribers have the same target, which will get each job that matches both "
@@ -301,6 +320,10 @@ WARNING_KINDS = {
         "Nothing awaits a call yet, and it follows the then, catch or finally of another "
         "call. It starts only after that other call has ended. To run both at once, await"
         " them with Promise.all. Otherwise, await the first one earlier."),
+    "enqueue_outside_step": WarningKind(
+        False, False,
+        "The handler enqueues a job outside a step and then waits, so each replay adds it"
+        " again. Enqueue the job in a step, or make it a call or a follow-up."),
     "call_repeated": WarningKind(
         False, False,
         "After a failure, the handler has made a finished call again with the same data, "
@@ -344,6 +367,10 @@ WARNING_KINDS = {
         False, True,
         "This enqueue is not part of the open transaction, so its job can run before the "
         "commit or after a rollback. Enqueue through the outbox."),
+    "pending_undecided": WarningKind(
+        False, False,
+        "A pending job was neither released nor cancelled, so it will run, also after a "
+        "rollback. Cancel the job when its transaction rolls back."),
     "pending_unsupported": WarningKind(
         False, True,
         "The cluster is below feature level 8, so a job that is enqueued in a transaction"

@@ -6,6 +6,9 @@ enum WarningKind {
   DELAY_BEYOND_TTL("delay_beyond_ttl", true, true,
       "The job will expire before it can run, because its ttl includes its delay. Give "
           + "the job a ttl that is longer than the delay."),
+  IDEMPOTENCY_KEY_IGNORED("idempotency_key_ignored", false, true,
+      "Holdfast ignores the header Idempotency-Key, so a repeated call takes effect "
+          + "again. Send the key as the field request_id."),
   JOB_WITHOUT_GROUP("job_without_group", true, true,
       "The queue is ordered by group, but the job has no group, so it can run beside or"
           + " before earlier jobs. Set its group. A follow-up does not inherit one."),
@@ -18,9 +21,9 @@ enum WarningKind {
           + "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
           + "or let the cleanup undo only its own job's work."),
   DEDUP_WINDOW_ENDED("dedup_window_ended", true, true,
-      "An earlier job with this dedup key still waits, but its window of 5 minutes has "
-          + "ended, so both will run. To keep one job, use the dedup scope done. If you want "
-          + "both, set a dedup window."),
+      "An earlier job with this dedup key still waits, but its window has ended, so "
+          + "both will run. To keep one job, use the dedup scope done. If you want both, set "
+          + "a dedup window."),
   BATCH_SKIPS_DUPLICATE("batch_skips_duplicate", true, true,
       "The job is a duplicate of one outside its batch, so the batch can send its "
           + "callbacks before that job has run. Make the batch strict."),
@@ -32,6 +35,11 @@ enum WarningKind {
       "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
           + "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
           + "it with on_repeat replace, or use the dedup scope done."),
+  DUPLICATE_OF_REMOVED_JOB("duplicate_of_removed_job", true, false,
+      "The job was dropped as a duplicate of one that a purge, a bulk deletion or a "
+          + "cancelled batch may have removed. Its dedup key stays taken until its window "
+          + "ends. To run removed jobs again, give them new keys, or use the dedup scope "
+          + "done."),
   JOB_REFUSED("job_refused", false, true,
       "The queue has no room for at least one job. Without warnings=error, the HTTP "
           + "status is 200 although that job is not added. Enqueue it again when workers have"
@@ -92,6 +100,13 @@ enum WarningKind {
       "A schedule belongs to its queue, so this call adds a second one, and both will "
           + "tick. If you meant to move the schedule, delete the old one. Otherwise, choose "
           + "another name."),
+  SCHEDULE_HAS_TWIN("schedule_has_twin", true, true,
+      "Another schedule of this queue adds the same job at the same times, and both "
+          + "will tick. If you meant to rename the schedule, delete the old one."),
+  CRON_EITHER_DAY("cron_either_day", true, true,
+      "The expression limits both the date and the weekday. It ticks when either "
+          + "matches, but Spring and Celery require both. For the first Monday of a month, "
+          + "write * as the date and MON#1 as the weekday."),
   CRON_WEEKDAY_NUMBERS("cron_weekday_numbers", true, true,
       "The expression looks like Quartz's, where 1 is Sunday. Here 1 is Monday, so each"
           + " job would run a day later. Write weekdays as names, such as MON-FRI."),
@@ -112,8 +127,8 @@ enum WarningKind {
       "A subscriber has one filter, and the new one replaces the old one. List all "
           + "values in one call, or give each subscription a different name."),
   FILTER_REMOVED("filter_removed", true, true,
-      "A subscriber that is set again without its filter gets every job. To keep the "
-          + "filter, repeat it in each call."),
+      "A subscriber that is set again without all of its filter gets more jobs. To keep"
+          + " the filter, repeat it in each call."),
   SUBSCRIBED_TWICE("subscribed_twice", true, true,
       "Two subscribers have the same target, which will get each job that matches both "
           + "twice. Unsubscribe one of them, or give them filters that exclude each other."),
@@ -231,6 +246,9 @@ enum WarningKind {
       "Nothing awaits a call yet, and it follows the then, catch or finally of another "
           + "call. It starts only after that other call has ended. To run both at once, await"
           + " them with Promise.all. Otherwise, await the first one earlier."),
+  ENQUEUE_OUTSIDE_STEP("enqueue_outside_step", false, false,
+      "The handler enqueues a job outside a step and then waits, so each replay adds it"
+          + " again. Enqueue the job in a step, or make it a call or a follow-up."),
   CALL_REPEATED("call_repeated", false, false,
       "After a failure, the handler has made a finished call again with the same data, "
           + "so its child runs twice. A retry wrapper inside a handler does this. Retry in "
@@ -264,6 +282,9 @@ enum WarningKind {
   ENQUEUE_OUTSIDE_TRANSACTION("enqueue_outside_transaction", false, true,
       "This enqueue is not part of the open transaction, so its job can run before the "
           + "commit or after a rollback. Enqueue through the outbox."),
+  PENDING_UNDECIDED("pending_undecided", false, false,
+      "A pending job was neither released nor cancelled, so it will run, also after a "
+          + "rollback. Cancel the job when its transaction rolls back."),
   PENDING_UNSUPPORTED("pending_unsupported", false, true,
       "The cluster is below feature level 8, so a job that is enqueued in a transaction"
           + " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
