@@ -33,7 +33,8 @@ inline std::optional<JobKeyQuery> QueryForRivalOf(const JobView& view) {
 inline std::string DescribeRival(const JobView& buried, const JobsPart& found) {
   if (found.jobs.empty()) return "";
   const Job& other = found.jobs.front().job;
-  if (other.id == buried.job.id || other.state == JobState::kBuried) return "";
+  if (other.id == buried.job.id || other.state == JobState::kBuried || other.is_cancelled)
+    return "";
   return absl::StrCat("Job ", other.id.value(), " has the key of job ", buried.job.id.value(), ".");
 }
 

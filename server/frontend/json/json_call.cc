@@ -83,6 +83,10 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
           } else if (served.request == &v1::EnqueuePendingRequest::default_instance()) {
             enqueues_to_ = static_cast<const v1::EnqueuePendingRequest*>(request)->queue();
           }
+          if (const auto failure = ReviewIdempotencyKey(call, *request, enqueues_to_, &warnings_)) {
+            call->Finish(failure->ToGrpc());
+            return;
+          }
           served.handler(call, request, response_.get());
         }};
   }

@@ -1,6 +1,7 @@
 #include "server/frontend/json/json_warnings.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <string_view>
 #include <utility>
 
@@ -19,9 +20,28 @@ namespace {
 // A script that says warnings=error must survive an upgrade, so later codes only warn.
 constexpr std::string_view kVersionOfWarningsError = "0.4.0";
 
+// nullptr if the response cannot carry warnings.
+const google::protobuf::FieldDescriptor* WarningsFieldOf(const google::protobuf::Message& message) {
+  const auto* const field = message.GetDescriptor()->FindFieldByName("warnings");
+  if (field == nullptr || field->message_type() != v1::CallWarning::descriptor()) return nullptr;
+  return field;
+}
+
+void WarnOfIdempotencyKey(const std::string& queue, google::protobuf::Message* response) {
+  CallWarnings warnings;
+  warnings.Add(kWarnIdempotencyKeyIgnored, queue);
+  WarningMessages messages;
+  warnings.Report(&messages);  // also logs and counts it
+  const auto* const field = WarningsFieldOf(*response);
+  if (field == nullptr) return;
+  const google::protobuf::Reflection& reflection = *response->GetReflection();
+  if (static_cast<size_t>(reflection.FieldSize(*response, field)) >= kWarningsPerCallMax) return;
+  reflection.AddMessage(response, field)->CopyFrom(messages.Get(0));
+}
+
 void RemoveSilencedWarnings(const std::string& silenced, google::protobuf::Message* response) {
-  const auto* const field = response->GetDescriptor()->FindFieldByName("warnings");
-  if (field == nullptr || field->message_type() != v1::CallWarning::descriptor()) return;
+  const auto* const field = WarningsFieldOf(*response);
+  if (field == nullptr) return;
   const google::protobuf::Reflection& reflection = *response->GetReflection();
   for (int i = reflection.FieldSize(*response, field); i-- > 0;) {
     const auto& warning =
@@ -51,6 +71,7 @@ void WarnOfRefusedJobs(const std::string& queue, google::protobuf::Message* resp
 
 absl::StatusOr<HttpWarningSettings> TakeWarningSettings(HttpRequest* request) {
   HttpWarningSettings settings;
+  settings.has_idempotency_key = !request->Header("idempotency-key").empty();
   const std::string_view listed = request->Header(kRejectWarningsHeader);
   if (request->query.empty() && listed.empty()) return settings;
   bool rejects_all = false;
@@ -82,8 +103,22 @@ absl::StatusOr<HttpWarningSettings> TakeWarningSettings(HttpRequest* request) {
   return settings;
 }
 
+std::optional<Failure> ReviewIdempotencyKey(const rpc::Call* call,
+                                            const google::protobuf::Message& request,
+                                            const std::string& queue,
+                                            HttpWarningSettings* settings) {
+  if (!settings->has_idempotency_key) return std::nullopt;
+  const auto* const field = request.GetDescriptor()->FindFieldByName("request_id");
+  if (field == nullptr || request.GetReflection()->HasField(request, field)) return std::nullopt;
+  settings->ignores_idempotency_key = true;
+  CallWarnings warnings(call);
+  warnings.Add(kWarnIdempotencyKeyIgnored, queue);
+  return warnings.Rejection();
+}
+
 void FinishHttpWarnings(const HttpWarningSettings& settings, const std::string& queue,
                         google::protobuf::Message* response) {
+  if (settings.ignores_idempotency_key) WarnOfIdempotencyKey(queue, response);
   WarnOfRefusedJobs<v1::EnqueueResponse>(queue, response);
   WarnOfRefusedJobs<v1::EnqueuePendingResponse>(queue, response);
   if (!settings.silenced.empty()) RemoveSilencedWarnings(settings.silenced, response);

@@ -1,7 +1,8 @@
-// The jobs that clients have cancelled through this node. A dedup key does not remember how its job
-// ended, so this is how a program that cancels a job and enqueues it again gets a warning.
+// The jobs that clients have cancelled through this node, and the queues in which they have purged
+// jobs or cancelled a batch. A dedup key does not remember how its job ended, so this is how a
+// program that removes a job and enqueues it again gets a warning.
 //
-// Bounds: a fixed table, in which a later job can displace an earlier one.
+// Bounds: fixed tables, in which a later entry can displace an earlier one.
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_RECENT_CANCELS_H_
@@ -28,14 +29,31 @@ class RecentCancels {
     }
   }
 
-  // The warning for an enqueue that was dropped as the duplicate of a cancelled job, if it was.
+  // For a command that removes jobs without telling their ids.
+  void NoteRemoval(std::string_view queue);
+
+  // The warning for an enqueue that was dropped as the duplicate of a removed job, if it was. Call
+  // it for every enqueue, because new ids tell which jobs are younger than a removal.
   std::optional<CallWarnings> WarningsOf(const Outcome& enqueued, std::string_view queue) const;
 
  private:
+  // A race between the two fields can only add or lose a warning.
+  struct Removal {
+    std::atomic<size_t> queue_hash = 0;
+    // The first id that this node has seen in the queue since. UINT64_MAX: none yet.
+    mutable std::atomic<uint64_t> first_later_job = 0;
+  };
+
+  // Jobs with lower ids may have been removed. 0: none.
+  uint64_t EndOfRemovedJobs(const Outcome& enqueued, std::string_view queue) const;
+
   // A prime, because the ids of one shard are evenly spaced.
   static constexpr size_t kSlots = 4093;
+  static constexpr size_t kRemovalSlots = 251;
 
   std::array<std::atomic<uint64_t>, kSlots> jobs_ = {};
+  std::atomic<bool> has_removals_ = false;
+  std::array<Removal, kRemovalSlots> removals_;
 };
 
 }  // namespace holdfast

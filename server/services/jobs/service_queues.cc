@@ -96,7 +96,10 @@ void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* r
                                  v1::PurgeQueueResponse* response) {
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  ExecuteUnary(EngineOf(call), call, command, 0, [response](const Outcome& outcome) {
+  ExecuteUnary(EngineOf(call), call, command, 0, [this, request, response](const Outcome& outcome) {
+    if (outcome.number.jobs() != 0 && !outcome.replayed && !request->forget_dedup_keys()) {
+      cancels_.NoteRemoval(request->queue());
+    }
     response->set_deleted_jobs(outcome.number.jobs());
     response->set_replayed(outcome.replayed);
   });

@@ -95,6 +95,20 @@ class Producers(WarningCase):
         self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [])
         self.assertEqual(self.counts().ready, 1)
 
+    @promise("EnqueueResponse.warnings", "Warnings about this call.")
+    def test_purged_job_keeps_its_key(self):
+        node = self.nodes[0].stubs[0]
+
+        def enqueue(key):
+            request = v1.EnqueueRequest(queue=self.queue, jobs=[{"dedup_key": key}])
+            return codes(node.Enqueue(request).warnings)
+
+        self.assertEqual(enqueue("old") + enqueue("old"), [])
+        node.PurgeQueue(v1.PurgeQueueRequest(queue=self.queue))
+        self.assertEqual(enqueue("old"), ["duplicate_of_removed_job"])
+        self.assertEqual(enqueue("new") + enqueue("new"), [])
+        self.assertEqual(enqueue("old"), ["duplicate_of_removed_job"])
+
     @promise("holdfast.proto", "On an EnqueueStream, the header applies to each message.")
     def test_stream_rejects_one_message_and_goes_on(self):
         self.set_queue(**ORDERED)

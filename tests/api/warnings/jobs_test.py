@@ -43,6 +43,19 @@ class JobsTest(unittest.TestCase):
         self.assertEqual(self.enqueue(node, "", {}), (200, ["job_refused"]))
         node.await_metric('holdfast_warnings_total{code="job_refused"}', 2)
 
+    def test_idempotency_key_is_no_request_id(self):
+        node, code = Node(self).wait_ready(), "idempotency_key_ignored"
+        headers = {"Idempotency-Key": "a"}
+        self.assertEqual(self.enqueue(node, "warnings=error", {}, headers=headers), (409, [code]))
+        self.assertEqual(self.enqueue(node, "", {}, headers=headers), (200, [code]))
+        self.assertEqual(node.call("GetQueue", name="q")["counts"]["ready"], "1")
+        self.assertEqual(self.enqueue(node, f"silence_warnings={code}", {}, headers=headers),
+                         (200, []))
+        status, _ = node.request("POST", "/v1/Holdfast/Enqueue?warnings=error",
+                                 json.dumps({"queue": "q", "jobs": [{}], "request_id": "a"}),
+                                 JSON | headers)
+        self.assertEqual(status, 200)
+
     def test_operator_sees_the_warnings_of_another_protocol(self):
         node = Node(self, listen_beanstalk="127.0.0.1:0", log_format="json").wait_ready()
         node.call("UpdateQueue", queue={"name": "default", "ttl": "1h"})

@@ -39,6 +39,13 @@ class KicksTest(WarningCase):
         self.quiet("KickJobs", job_ids=[self.old])
         self.quiet("Kick", queue="q", max_jobs=9)
 
+    def test_cancelled_job_that_still_runs_is_no_rival(self) -> None:
+        self.set_queue(cancel_mode="CANCEL_MODE_WAIT")
+        new = self.enqueue(dedup_key="k")
+        self.node.reserve("q")
+        self.quiet("DeleteJobs", job_ids=[new], cancel_reserved=True)
+        self.quiet("KickJobs", job_ids=[self.old])
+
     def test_job_that_keeps_its_key_is_not_its_own_rival(self) -> None:
         job = self.enqueue(dedup_key="named")
         self.quiet("Bury", leases=[self.node.reserve("q")[0]["lease"]])

@@ -2,6 +2,7 @@
 
 import functools
 import json
+import time
 from typing import Any
 
 from tests.data.features.feature import (
@@ -34,6 +35,11 @@ class Rejections(Feature):
                        jobs=[job("running", group="g"), job("next", group="g")])
             running.append(self._reserve(queue))
         self._expect_rejections(failed, running)
+        self._enqueue("window-ended", job("waits", dedup_key="k", dedup_window="0.001s"))
+        time.sleep(0.01)
+        expect_refusal("WARNING_REJECTED", lambda: self._call(
+            "dedup_window_ended", "Enqueue", queue=self._name("window-ended"),
+            jobs=[job("doubles it", dedup_key="k")]))
         return {"failed": failed, "running": running}
 
     def check(self, notes: Notes) -> None:
