@@ -314,6 +314,7 @@ class ApplyPlanner {
     step.run = [request](Client* client) { return SendPushUpdate(request, client).status(); };
     step.rehearse = [request](Client* client) { return RehearsePushUpdate(request, client); };
     review_.AddPush(section, stored->settings(), request);
+    if (!options_.prune) review_.AddUnprunedSubscribers(section, stored->settings(), request);
     const YamlNode before =
         stored->has_settings() ? screen.Section(WritePushSection(stored->settings())) : YamlNode();
     if (Add(before, std::move(step), screen.Section(WritePushSection(request.settings())))) {

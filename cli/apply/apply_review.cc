@@ -1,5 +1,7 @@
 #include "cli/apply/apply_review.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -14,6 +16,7 @@
 #include "queue/model/option_table.h"
 #include "queue/model/records.h"
 #include "server/api/message_options.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/settings/subscriber_warnings.h"
 #include "server/services/schedule/schedule_messages.h"
@@ -55,6 +58,18 @@ std::string TargetAndFilterOf(const push::v1::Subscriber& subscriber) {
   return parts.SerializeAsString();
 }
 
+// Only the names and targets.
+PushSettings ReviewedTargetsOf(const push::v1::PushSettings& settings) {
+  PushSettings targets;
+  for (const push::v1::Subscriber& each : settings.subscribers()) {
+    PushSubscriber& target = targets.subscribers.emplace_back();
+    target.name = each.name();
+    target.url = each.url();
+    target.queue = each.queue();
+  }
+  return targets;
+}
+
 }  // namespace
 
 std::string ReviewedWarningCodes() {
@@ -64,7 +79,7 @@ std::string ReviewedWarningCodes() {
         &kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnDelayBeyondTtl,
         &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue, &kWarnFilterIsPlainText,
         &kWarnCopyIgnoresSqsSettings, &kWarnSubscriberRemoved, &kWarnFilterNarrowed,
-        &kWarnFilterRemoved}) {
+        &kWarnFilterRemoved, &kWarnCronEitherDay, &kWarnScheduleHasTwin}) {
     codes.append(codes.empty() ? "" : ",").append(kind->code);
   }
   return codes;
@@ -142,6 +157,7 @@ void ApplyReview::AddSchedule(const ApplyStep& step,
 
 void ApplyReview::AddKeptSchedules(const std::string& queue, const std::set<std::string>& names) {
   for (const std::string& name : names) kept_schedules_[name].push_back(queue);
+  if (!names.empty()) kept_names_[queue] = names;
 }
 
 void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
@@ -160,6 +176,24 @@ void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings&
     if (each.queue().empty()) continue;
     new_copies_.push_back({section.Place(), request.queue(), each.queue()});
   }
+}
+
+void ApplyReview::AddUnprunedSubscribers(const YamlNode& section,
+                                         const push::v1::PushSettings& stored,
+                                         const push::v1::UpdatePushRequest& request) {
+  PushSettings before = ReviewedTargetsOf(stored);
+  const PushSettings after = ReviewedTargetsOf(request.settings());
+  const auto has_new_url = [&before](const PushSubscriber& each) {
+    return !each.url.empty() &&
+           std::ranges::count(before.subscribers, each.url, &PushSubscriber::url) == 0;
+  };
+  if (std::ranges::any_of(after.subscribers, has_new_url)) {
+    // The default name is the URL, so an edit of the URL changes both.
+    std::erase_if(before.subscribers, [](const PushSubscriber& each) {
+      return !each.url.empty() && each.name.find("://") != std::string::npos;
+    });
+  }
+  Add(section.Place(), RemovalWarnings(before, after), request.queue());
 }
 
 void ApplyReview::AddStep(const ApplyStep& step, const YamlNode& section) {
@@ -191,6 +225,33 @@ void ApplyReview::ReviewNamesake(const NewSchedule& added) {
   Add(added.place, {{.kind = &kWarnScheduleInOtherQueue, .detail = detail}}, request.queue());
 }
 
+void ApplyReview::ReviewTwins(const std::string& queue, const std::set<std::string>& kept) {
+  constexpr size_t kReadsMax = 100;
+  std::vector<std::pair<const NewSchedule*, ScheduleSpec>> added;
+  for (const NewSchedule& each : new_schedules_) {
+    if (each.request.queue() != queue) continue;
+    const std::optional<ScheduleSpec> spec = ReviewedSpecOf(each.request);
+    if (spec.has_value()) added.emplace_back(&each, *spec);
+  }
+  size_t reads = 0;
+  for (const std::string& name : kept) {
+    if (added.empty() || ++reads > kReadsMax) return;
+    const auto other = FetchStoredSchedule(queue, client_, name).value_or(std::nullopt);
+    if (!other.has_value() || other->paused()) continue;
+    schedule::v1::PutScheduleRequest request;
+    *request.mutable_timing() = other->timing();
+    *request.mutable_job() = other->job();
+    const std::optional<ScheduleSpec> theirs = ReviewedSpecOf(request);
+    if (!theirs.has_value()) continue;
+    for (const auto& [twin, ours] : added) {
+      if (!AreTwinSchedules(ours, *theirs)) continue;
+      const std::string detail = absl::StrCat("The queue keeps its schedule ", name, ".");
+      Add(twin->place, {{.kind = &kWarnScheduleHasTwin, .detail = detail}}, queue);
+      break;
+    }
+  }
+}
+
 void ApplyReview::ReviewCopy(const NewCopy& copy) {
   QueueRecord record;
   record.name = copy.subscriber;
@@ -204,6 +265,7 @@ void ApplyReview::ReviewCopy(const NewCopy& copy) {
 
 std::vector<ApplyWarning> ApplyReview::Finish() {
   for (const NewSchedule& each : new_schedules_) ReviewNamesake(each);
+  for (const auto& [queue, names] : kept_names_) ReviewTwins(queue, names);
   for (const NewCopy& each : new_copies_) ReviewCopy(each);
   for (const auto& [queue, sentences] : omitted_) {
     Add("", {{.kind = &kWarnOmittedSettingReset, .detail = absl::StrJoin(sentences, " ")}}, queue);

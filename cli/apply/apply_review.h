@@ -44,6 +44,9 @@ class ApplyReview {
   void AddKeptSchedules(const std::string& queue, const std::set<std::string>& names);
   void AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
                const push::v1::UpdatePushRequest& request);
+  // For a plan without --prune. A new URL for a subscriber without a name counts as no removal.
+  void AddUnprunedSubscribers(const YamlNode& section, const push::v1::PushSettings& stored,
+                              const push::v1::UpdatePushRequest& request);
   // For each step that changes what `section` declares.
   void AddStep(const ApplyStep& step, const YamlNode& section);
 
@@ -67,12 +70,15 @@ class ApplyReview {
   void AddOmitted(const YamlNode& section, const std::vector<std::string>& keys,
                   const std::string& queue);
   void ReviewNamesake(const NewSchedule& added);
+  // Compares the queue's new schedules with its first 100 kept ones.
+  void ReviewTwins(const std::string& queue, const std::set<std::string>& kept);
   void ReviewCopy(const NewCopy& copy);
 
   Client* const client_;
   std::map<std::string, QueueOptions> options_;  // of the declared queues, after the plan
   std::set<std::string> newly_ordered_;
   std::map<std::string, std::vector<std::string>> kept_schedules_;  // their queues, by name
+  std::map<std::string, std::set<std::string>> kept_names_;         // the same, by queue
   std::map<std::string, std::vector<std::string>>
       omitted_;  // by queue, a sentence for each section
   std::vector<NewSchedule> new_schedules_;

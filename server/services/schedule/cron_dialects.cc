@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -62,6 +63,14 @@ std::optional<std::string> AdviceWithoutYear(CronWords words) {
   if (!Cron::Parse(expression).ok()) return std::nullopt;
   const bool is_every_year = year == "*" || year == "?";
   return absl::StrCat("write '", expression, "'", is_every_year ? "" : ", which ticks every year");
+}
+
+bool IsRangeOfSevenDates(absl::string_view item) {
+  const size_t dash = item.find('-');
+  int first = 0;
+  int last = 0;
+  return dash != absl::string_view::npos && absl::SimpleAtoi(item.substr(0, dash), &first) &&
+         absl::SimpleAtoi(item.substr(dash + 1), &last) && last - first == 6;
 }
 
 bool HasAwsQuestionMark(CronWords words) {
@@ -186,6 +195,16 @@ std::optional<std::string> QuartzWeekdaysOf(std::string_view expression) {
     names.push_back(NameQuartzWeekday(item));
   }
   return has_number ? std::optional(absl::StrJoin(names, ",")) : std::nullopt;
+}
+
+bool SeemsToNeedBothDays(std::string_view expression) {
+  const auto words = SplitCronWords({expression.data(), expression.size()});
+  if (words.size() < 5) return false;
+  const absl::string_view dates = words[words.size() - 3];
+  if (dates.find_first_of("*?") == 0 || words.back().find_first_of("*?") == 0) return false;
+  if (words.size() == 6) return true;
+  const std::vector<absl::string_view> items = absl::StrSplit(dates, ',');
+  return std::ranges::any_of(items, IsRangeOfSevenDates);
 }
 
 }  // namespace holdfast

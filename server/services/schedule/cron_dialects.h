@@ -30,6 +30,10 @@ std::optional<std::string> AwsLineFault(std::string_view expression);
 // 1. If the expression could be such a line, returns the weekdays that Quartz means, as names.
 std::optional<std::string> QuartzWeekdaysOf(std::string_view expression);
 
+// Spring and Celery require both day fields to match. True if the expression limits both, and has
+// Spring's six fields or a range of seven dates, as in "1-7 * mon" for the first Monday.
+bool SeemsToNeedBothDays(std::string_view expression);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_SERVICES_SCHEDULE_CRON_DIALECTS_H_

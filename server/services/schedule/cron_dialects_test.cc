@@ -62,6 +62,16 @@ TEST(CronDialects, LinesOfSpringAndQuartzPass) {
   }
 }
 
+TEST(CronDialects, SixFieldsOrSevenDatesSeemToNeedBothDays) {
+  for (const char* cron : {"0 0 9 1-7 * MON", "0 0 9 13 * 5", "0 9 8-14,22-28 * 1"}) {
+    EXPECT_TRUE(SeemsToNeedBothDays(cron)) << cron;
+  }
+  for (const char* cron : {"", "@daily", "0 0 1 * mon", "0 9 1-8 * mon", "0 9 1-7 * *",
+                           "0 0 9 1-7 * ?", "0 0 9 */2 * mon", "0 0 9 ? * MON#1"}) {
+    EXPECT_FALSE(SeemsToNeedBothDays(cron)) << cron;
+  }
+}
+
 TEST(CronDialects, PrefixNamesTheZone) {
   for (const char* text : {"CRON_TZ=Asia/Tokyo 0 3 * * *", " tz=Asia/Tokyo\t0 3 * * * ",
                            "CRON_TZ = \"Asia/Tokyo\"\r\n0 3 * * *\r\n"}) {

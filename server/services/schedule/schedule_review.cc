@@ -20,6 +20,7 @@ namespace holdfast {
 namespace {
 
 constexpr size_t kNamesakesPerShardMax = 4;
+constexpr uint32_t kTwinCandidatesMax = 100;
 
 // Finds some of the queues that have a schedule with this name, with one task on each loop.
 void FindNamesakes(NodeEngine* node, const std::string& name,
@@ -68,6 +69,24 @@ void ScheduleReview::OnQueue(const QueryResult& read) {
   const QueueOptions options = read.queues.empty() ? QueueOptions() : read.queues.front().options;
   AddSettingWarnings(ScheduledJobWarnings(spec_.job, options), key.queue, &warnings_);
   if (!draft_.created) return End();
+  if (!auth::CallerOf(call_).May(auth::Permission::kInspect, key.queue)) {
+    return OnNeighbours(QueryResult());
+  }
+  // Linearizable, because a replica may still have a schedule that the caller has just deleted.
+  AskForWarning(engine_, call_, ScheduleListQuery{.queue = key.queue, .limit = kTwinCandidatesMax},
+                [self = shared_from_this()](const QueryResult& page) { self->OnNeighbours(page); });
+}
+
+void ScheduleReview::OnNeighbours(const QueryResult& read) {
+  const ScheduleKey& key = draft_.schedule.key;
+  for (const ScheduleView& each : read.schedules) {
+    if (each.key.name == key.name || each.row.next == LogTime::Never()) continue;
+    const absl::StatusOr<ScheduleSpec> other = DecodeScheduleSpec(each.row.spec);
+    if (!other.ok() || !AreTwinSchedules(spec_, *other)) continue;
+    warnings_.Add(kWarnScheduleHasTwin, key.queue,
+                  absl::StrCat("The queue already has the schedule ", each.key.name, "."));
+    break;
+  }
   FindNamesakes(node_, key.name, [self = shared_from_this()](std::vector<std::string> queues) {
     self->OnNamesakes(std::move(queues));
   });

@@ -3,6 +3,7 @@
 // A new schedule counts as a forgotten move if exactly one other queue that the caller may inspect
 // has its name, with the same job, and the queues are not siblings. The search covers this node's
 // replicas, so it waits for no other node, and may miss a schedule in a placed cluster.
+// It counts as a forgotten rename if it has a twin among the first 100 schedules of its own queue.
 //
 // Thread-safety: its steps run one after another, on any thread.
 // Ownership: shared with its reads. The engines outlive it.
@@ -37,6 +38,7 @@ class ScheduleReview : public std::enable_shared_from_this<ScheduleReview> {
 
  private:
   void OnQueue(const QueryResult& read);
+  void OnNeighbours(const QueryResult& read);
   void OnNamesakes(std::vector<std::string> queues);
   void OnOther(const QueryResult& read);
   void End() { std::exchange(done_, nullptr)(warnings_.Rejection()); }

@@ -5,12 +5,14 @@
 #include <optional>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/command_warning.h"
 #include "server/services/schedule/cron_dialects.h"
+#include "server/services/schedule/timetable.h"
 
 namespace holdfast {
 namespace {
@@ -31,6 +33,7 @@ std::vector<std::string> QueueNamePattern(const std::string& name) {
 }  // namespace
 
 SettingWarnings TimingWarnings(const ScheduleSpec& spec) {
+  if (SeemsToNeedBothDays(spec.cron)) return {{.kind = &kWarnCronEitherDay}};
   const std::optional<std::string> days = QuartzWeekdaysOf(spec.cron);
   if (!days.has_value()) return {};
   return {{&kWarnCronWeekdayNumbers, absl::StrCat("In Quartz, these weekdays are ", *days, ".")}};
@@ -61,6 +64,16 @@ bool AreSiblingQueues(const std::string& one, const std::string& other) {
 bool HaveSameJob(const ScheduleSpec& one, const ScheduleSpec& other) {
   return one.payload.body == other.payload.body && one.payload.group == other.payload.group &&
          std::ranges::is_permutation(one.payload.attributes, other.payload.attributes);
+}
+
+bool AreTwinSchedules(const ScheduleSpec& one, const ScheduleSpec& other) {
+  if (one.payload.body.empty() && one.payload.attributes.empty()) return false;
+  if (!HaveSameJob(one, other) || one.job.delay != other.job.delay) return false;
+  if (one.cron.empty() || other.cron.empty()) {
+    return one.every == other.every && one.start == other.start;
+  }
+  const absl::StatusOr<Timetable> timetable = TimetableOf(one);
+  return timetable.ok() && timetable == TimetableOf(other);
 }
 
 }  // namespace holdfast

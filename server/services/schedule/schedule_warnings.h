@@ -23,6 +23,9 @@ SettingWarnings ScheduledJobWarnings(const JobSpec& job, const QueueOptions& opt
 bool AreSiblingQueues(const std::string& one, const std::string& other);
 // Whether both enqueue the same body, attributes and group.
 bool HaveSameJob(const ScheduleSpec& one, const ScheduleSpec& other);
+// Whether two schedules of one queue look like one that was renamed. Jobs without a body and
+// attributes never do, because their workers may tell them apart by the schedule's name.
+bool AreTwinSchedules(const ScheduleSpec& one, const ScheduleSpec& other);
 
 }  // namespace holdfast
 

@@ -154,6 +154,7 @@ class ApplyWarningsTest(ApplyCase):
                 ("zero_is_unlimited", {"groups": {"a": {"max-rate": 0}}}),
                 ("group_limit_breaks_order", {**ordered, "groups": {"a": {"max-reserved": 2}}}),
                 ("cron_weekday_numbers", scheduled(cron="0 0 9 ? * 2-6")),
+                ("cron_either_day", scheduled(cron="0 0 9 1-7 * MON", body="x")),
                 ("delay_beyond_ttl", {"ttl": "1h", **scheduled(every="1d", delay="2h")}),
                 ("job_without_group", {**ordered, **scheduled(every="1d")}),
                 ("filter_is_plain_text", copied(queue="c", match={"type": "a*"})),
@@ -204,6 +205,29 @@ class ApplyWarningsTest(ApplyCase):
             "c": {"groups": {"g": {"max-reserved": "unlimited", "max-rate": "unlimited"}}}})
         self.assertEqual(self.exported()["a"]["max-attempts"], 0)
         self.assert_quiet({"copy": self.exported()["a"]})
+
+    def test_renamed_schedule_warns_only_if_the_old_one_is_kept(self) -> None:
+        for queue, timing in ("a", {"every": "1d"}), ("b", {"cron": "@yearly"}):
+            old, new, both = ({queue: {"schedules": {name: {**timing, "body": queue}
+                                                     for name in names}}}
+                              for names in (["old"], ["new"], ["new", "second"]))
+            self.assert_quiet(old)
+            self.assertRegex(self.apply(new, *STRICT, code=1).stderr,
+                             r"keeps its schedule old\..*\[schedule_has_twin\]")
+            self.assert_quiet(new, "--prune", "--force")
+            self.assert_quiet(both)
+
+    def test_replaced_subscriber_warns_unless_it_is_pruned_or_gets_a_new_url(self) -> None:
+        def pushing(**subscriber: str) -> Any:
+            return {"q": {"push": {"subscribers": [subscriber]}}}
+
+        self.assert_quiet(pushing(queue="billing"))
+        self.assertRegex(self.apply(pushing(queue="audit"), *STRICT, code=1).stderr,
+                         r"removes billing\..*\[subscriber_removed\]")
+        self.assert_quiet(pushing(queue="audit"), "--prune", "--force")
+        self.apply(pushing(url="http://localhost/old"))
+        plan = self.apply(pushing(url="http://localhost/new"), "--dry-run")
+        self.assertNotIn("subscriber_removed", plan.stderr)
 
     def test_state_that_a_later_step_ends_gets_no_warning(self) -> None:
         ticking = {"schedules": {"s": {"every": "1d"}}}

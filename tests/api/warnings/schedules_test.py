@@ -51,6 +51,26 @@ class SchedulesTest(WarningCase):
         for days in ("* * 1-5", "? * MON-FRI", "? * fri#2", "? * *", "? * 0-4", "? * 1-7", "1 * ?"):
             self.quiet(PUT, **schedule(timing={"cron": f"0 0 9 {days}"}))
 
+    def test_a_date_beside_a_weekday(self) -> None:
+        self.put_warned("cron_either_day", timing={"cron": "0 0 9 1-7 * MON"})
+        self.warned("cron_either_day", "Schedules/PreviewSchedule", timing={"cron": "0 9 1-7 * 1"})
+        for cron in ("0 0 1 * mon", "0 0 9 * * MON#1", "0 0 9 1-7 * *"):
+            self.quiet(PUT, **schedule(timing={"cron": cron}))
+
+    def test_a_rename_names_the_schedule_that_stays(self) -> None:
+        job = {"text": "x"}
+        self.quiet(PUT, **schedule(name="old", job=job))
+        self.assertIn("schedule old.", self.put_warned("schedule_has_twin", name="new", job=job))
+        self.quiet(PUT, **schedule(name="new", job=job))
+        self.quiet(PUT, **schedule(name="body", job={"text": "y"}))
+        self.quiet(PUT, **schedule(name="delay", job={**job, "delay": "30s"}))
+        self.quiet(PUT, **schedule(name="timing", job=job, timing={"cron": "@monthly"}))
+        self.quiet("Schedules/DeleteSchedule", queue="q", name="old")
+        self.quiet("Schedules/PauseSchedule", queue="q", name="new")
+        self.quiet(PUT, **schedule(name="newest", job=job))
+        for name in ("audit", "report"):
+            self.quiet(PUT, **schedule(name=name))
+
     def test_a_job_that_expires_in_its_delay(self) -> None:
         self.put_warned("delay_beyond_ttl", job={"delay": "60s", "ttl": "30s"})
         self.set_queue(ttl="30s")

@@ -87,6 +87,15 @@ class SubscribersTest(WarningCase):
             queue="q", subscriber={"queue": "b"}))
         self.subscribe(queue="b")
 
+    def test_a_filter_that_is_left_out_in_part(self) -> None:
+        self.start()
+        paid = {"attribute": "type", "values": ["paid"]}
+        self.subscribe(queue="b", match=[{"attribute": "customer", "values": ["anna"]}, paid])
+        self.assertIn("removes the filter of b in part.", self.rejected_then_warned(
+            "filter_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/PutSubscriber",
+            queue="q", subscriber={"queue": "b", "match": [paid]}))
+        self.subscribe(queue="b", match=[paid])
+
     def test_two_subscribers_with_one_target(self) -> None:
         self.start(push_allow="only,127.0.0.1")
         first = {"attribute": "type", "values": ["paid"], "prefixes": ["refund."]}

@@ -91,8 +91,9 @@ class PeriodicSyncTest(unittest.TestCase):
             self.manage({}, command="holdfast_worker")
         self.assertRegex(logs.output[0], "shop.tasks.echo .*either.*W001")
         with (override_settings(SILENCED_SYSTEM_CHECKS=["holdfast.W001"]),
-              self.assertNoLogs("holdfast_queue", "WARNING")):
+              mock.patch("holdfast_queue.django._schedule_sync.log") as log):
             self.manage({})
+        log.warning.assert_not_called()  # The server's cron_either_day is silenced separately.
 
     def test_mistakes(self) -> None:
         for change, text in (({"task": "shop.tasks.say"}, "not a task"), ({"crom": 1}, "crom"),

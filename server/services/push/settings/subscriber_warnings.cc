@@ -21,6 +21,8 @@ namespace {
 constexpr size_t kFilterBytesShown = 80;
 // A rejection's message must fit into a gRPC trailer.
 constexpr size_t kRemovalBytesShown = 600;
+// Of subscribers with one target, whose filters may be long.
+constexpr size_t kOverlapComparisonsMax = 1000;
 
 std::string ShownFilterText(const std::string& text) {
   return Printable(text.substr(0, kFilterBytesShown));
@@ -81,6 +83,14 @@ std::vector<std::string> MatchesLostBy(const PushSubscriber& old, const PushSubs
   return lost;
 }
 
+// Whether the filter of `next` has some or none of the attributes of `old`, but not all or others.
+bool DropsFilterKeys(const PushSubscriber& old, const PushSubscriber* next) {
+  return next->match.size() < old.match.size() &&
+         std::ranges::all_of(next->match, [&old](const AttributeCondition& now) {
+           return std::ranges::count(old.match, now.attribute, &AttributeCondition::attribute) > 0;
+         });
+}
+
 std::string ListOfRemovals(const std::vector<std::string>& items, const char* separator) {
   std::string text;
   for (size_t i = 0; i < items.size(); ++i) {
@@ -109,11 +119,13 @@ bool AcceptsAnItemOf(const AttributeCondition& condition, const AttributeConditi
          std::ranges::find_first_of(other.values, condition.values) != other.values.end();
 }
 
-// Whether one job can reach the same target through both. Headers may select a tenant behind a URL.
+// Headers may select a tenant behind a URL.
+bool SubscribersShareTarget(const PushSubscriber& one, const PushSubscriber& other) {
+  return one.queue == other.queue && one.url == other.url && one.headers == other.headers;
+}
+
+// Whether one job can pass both filters.
 bool SubscribersOverlap(const PushSubscriber& one, const PushSubscriber& other) {
-  if (one.queue != other.queue || one.url != other.url || one.headers != other.headers) {
-    return false;
-  }
   return std::ranges::all_of(one.match, [&other](const AttributeCondition& ours) {
     const auto theirs =
         std::ranges::find(other.match, ours.attribute, &AttributeCondition::attribute);
@@ -131,10 +143,13 @@ bool AlreadyGetsCopies(const PushSubscriber& subscriber, const PushSettings& bef
 
 SettingWarnings OverlapWarnings(const PushSettings& before, const PushSettings& after) {
   if (after.mode == PushMode::kUnicast) return {};
+  size_t comparisons = 0;
   for (const PushSubscriber& changed : after.subscribers) {
     if (AlreadyGetsCopies(changed, before)) continue;
     for (const PushSubscriber& other : after.subscribers) {
-      if (&other == &changed || !SubscribersOverlap(changed, other)) continue;
+      if (&other == &changed || !SubscribersShareTarget(changed, other)) continue;
+      if (++comparisons > kOverlapComparisonsMax) return {};
+      if (!SubscribersOverlap(changed, other)) continue;
       return {{&kWarnSubscribedTwice,
                absl::StrCat("The subscriber ", SubscriberLabel(changed.name), " overlaps with ",
                             SubscriberLabel(other.name), ".")}};
@@ -192,19 +207,16 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
     const auto loses = [&old](const PushSubscriber* each) {
       return !MatchesLostBy(old, each).empty();
     };
-    const auto replaces_without_filter = [&old](const PushSubscriber* each) {
-      return each->name == old.name && each->match.empty();
-    };
+    const auto named = std::ranges::find(next, old.name, &PushSubscriber::name);
     if (next.empty()) {
       const bool hides_queue = !old.queue.empty() && old.queue != old.name;
       removed.push_back(hides_queue ? absl::StrCat(label, " (queue ", old.queue, ")") : label);
     } else if (std::ranges::all_of(next, loses)) {
-      const auto named = std::ranges::find(next, old.name, &PushSubscriber::name);
       const PushSubscriber* const closest = named == next.end() ? next.front() : *named;
       narrowed.push_back(absl::StrCat(label, " no longer gets jobs with ",
                                       ListOfRemovals(MatchesLostBy(old, closest), ", ")));
-    } else if (!old.match.empty() && std::ranges::any_of(next, replaces_without_filter)) {
-      unfiltered.push_back(label);
+    } else if (named != next.end() && DropsFilterKeys(old, *named)) {
+      unfiltered.push_back((*named)->match.empty() ? label : absl::StrCat(label, " in part"));
     }
   }
   SettingWarnings found;
