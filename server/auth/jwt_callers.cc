@@ -116,6 +116,17 @@ absl::StatusOr<JwtClaims> JwtCallers::Verify(std::string_view jwt) {
       claims.status().message()));
 }
 
+void JwtCallers::WarnOfScope(const std::string& subject) {
+  const MonotonicTime now = MonotonicTime::Now();
+  if (now < next_scope_warning_) return;
+  next_scope_warning_ = now + absl::Hours(1);
+  LogEvent(Severity::kWarning, "jwt_scope_exceeds_rules",
+           absl::StrCat("the JWT of '", Printable(WithoutSecrets(subject)),
+                        "' gets more permissions from a scope with the prefix 'holdfast:' than "
+                        "from --jwt-rules. Clients choose their scopes, so make sure that the "
+                        "provider restricts these"));
+}
+
 absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
   const std::string digest = DigestOf(jwt);
   {
@@ -138,6 +149,7 @@ absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
     if (by_digest_.size() >= kJwtsMax)
       return absl::ResourceExhaustedError("too many JWTs are in use");
   }
+  if (claims.scope_exceeds_rules) WarnOfScope(claims.subject);
   std::shared_ptr<Usage> usage = by_subject_[claims.subject].lock();
   if (usage == nullptr) by_subject_[claims.subject] = usage = std::make_shared<Usage>();
   const auto caller =

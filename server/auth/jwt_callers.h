@@ -72,6 +72,8 @@ class JwtCallers {
   absl::Status CheckUsableKeys() const;
   void SetProblem(const absl::Status& cause);
   absl::StatusOr<JwtClaims> Verify(std::string_view jwt);
+  // Logs at most once an hour.
+  void WarnOfScope(const std::string& subject) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const AuthOptions options_;
   KeyFetches fetches_;
@@ -83,6 +85,7 @@ class JwtCallers {
       std::make_shared<JwtVerifier>();
   std::unordered_map<std::string, Entry> by_digest_ ABSL_GUARDED_BY(mutex_);
   std::unordered_map<std::string, std::weak_ptr<Usage>> by_subject_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_scope_warning_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::auth

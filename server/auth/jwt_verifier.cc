@@ -187,9 +187,10 @@ std::vector<std::string> EntriesInJwt(const nlohmann::json& claims, const std::s
   return entries;
 }
 
+// Those of `entries` and of the matching rules.
 absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
+                                             std::vector<std::string> entries,
                                              const AuthOptions& options) {
-  std::vector<std::string> entries = EntriesInJwt(claims, options.jwt_claim);
   if (options.jwt_rules != nullptr) {
     std::set<std::string> granted = options.jwt_rules->Grants(
         [&claims](const std::string& path) { return ValuesForJwtRules(claims, path); });
@@ -210,6 +211,28 @@ absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
                      "', no scope with the prefix 'holdfast:', and no match in --jwt-rules"));
   }
   return permissions;
+}
+
+// A client chooses its scope, and some providers grant any scope that it requests.
+bool JwtScopeExceedsRules(const nlohmann::json& claims, const Permissions& granted,
+                          const AuthOptions& options) {
+  const std::string& claim = options.jwt_claim;
+  if (options.jwt_rules == nullptr || claim == "scope" || claim == "scp") return false;
+  nlohmann::json unscoped = claims;
+  unscoped.erase("scope");
+  unscoped.erase("scp");
+  const absl::StatusOr<Permissions> others =
+      PermissionsOfJwt(claims, EntriesInJwt(unscoped, claim), options);
+  if (!others.ok()) return true;
+  if (others->MayAll(Permission::kAdmin)) return false;
+  for (int kind = 0; kind <= static_cast<int>(Permission::kAdmin); ++kind) {
+    const auto permission = static_cast<Permission>(kind);
+    if (!std::ranges::equal(granted.PatternsOf(permission), others->PatternsOf(permission), {},
+                            &QueuePattern::Text, &QueuePattern::Text)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 absl::StatusOr<Limits> LimitsOfJwt(const nlohmann::json& claims, const std::string& claim) {
@@ -344,9 +367,11 @@ absl::StatusOr<JwtClaims> JwtVerifier::ReadClaims(const std::string& payload,
                                    kJwtSubjectBytesMax, " bytes, and has ",
                                    QuotedJwtField(claims, "sub")));
   }
-  ASSIGN_OR_RETURN(Permissions permissions, PermissionsOfJwt(claims, options_));
+  ASSIGN_OR_RETURN(Permissions permissions,
+                   PermissionsOfJwt(claims, EntriesInJwt(claims, options_.jwt_claim), options_));
+  const bool exceeds_rules = JwtScopeExceedsRules(claims, permissions, options_);
   ASSIGN_OR_RETURN(const Limits limits, LimitsOfJwt(claims, options_.jwt_claim + "_limits"));
-  return JwtClaims{std::move(subject), std::move(permissions), limits, expires, {}};
+  return JwtClaims{std::move(subject), std::move(permissions), limits, expires, {}, exceeds_rules};
 }
 
 }  // namespace holdfast::auth

@@ -37,6 +37,8 @@ struct JwtClaims {
   Limits limits;
   absl::Time expires;
   JwtSigning signing;
+  // There are rules, but an entry in `scope` or `scp` grants more than they and the other claims.
+  bool scope_exceeds_rules = false;
 };
 
 class JwtVerifier {

@@ -278,6 +278,32 @@ TEST(JwtRules, MatchWholeValuesOfTheNamedClaim) {
   }
 }
 
+TEST(JwtRules, ScopeIsReportedOnlyIfItGrantsMore) {
+  const auto rules = std::make_shared<JwtRules>(
+      JwtRules::Parse("team = mail -> work:mail.*\nscope = holdfast:backup -> backup").value());
+  const struct {
+    const char* patch;
+    bool exceeds;
+  } cases[] = {
+      {R"({"scope": "openid holdfast:admin"})", true},
+      {R"({"holdfast": null, "scp": ["holdfast:monitor"]})", true},
+      {R"({"team": "mail", "scope": "holdfast:work:*"})", true},
+      {R"({"team": "mail", "scope": "holdfast:work:mail.out"})", false},
+      {R"({"scope": "openid holdfast:backup"})", false},
+      {R"({"roles": ["holdfast:admin"], "scope": "holdfast:monitor"})", false},
+  };
+  for (const auto& each : cases) {
+    AuthOptions options = {.jwt_keys = "file", .jwt_issuer = "idp"};
+    const auto exceeds = [&] {
+      const JwtVerifier verifier = JwtVerifier::Create(options, "{}").value();
+      return verifier.ReadClaims(ClaimsWith(each.patch), kJwtNow).value().scope_exceeds_rules;
+    };
+    EXPECT_FALSE(exceeds()) << each.patch;
+    options.jwt_rules = rules;
+    EXPECT_EQ(exceeds(), each.exceeds) << each.patch;
+  }
+}
+
 TEST(JwtRules, MistakeIsRefusedWithItsLine) {
   for (const std::string line :
        {"a x admin", "a -> admin", "= x -> admin", "a = -> admin", "a == x -> admin", "a = x ->",

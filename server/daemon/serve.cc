@@ -537,6 +537,7 @@ void LogStarted(const ServeConfig& config, const ServedPorts& ports) {
   spdlog::info("holdfast {} serves gRPC on {}: node {}, {} shards, data in {}, incarnation {}",
                kVersion, ports.grpc->address(), identity.node.value(), identity.cluster.shards,
                config.data_dir, identity.incarnation);
+  LogEmptyCluster(config, ports.data);
   if (ports.beanstalk != nullptr) {
     spdlog::info("serving the beanstalkd protocol on {}", ports.beanstalk->address());
   }
@@ -550,6 +551,7 @@ void LogStarted(const ServeConfig& config, const ServedPorts& ports) {
   }
   for (const std::string& warning : PlaintextWarnings(ports))
     LogEvent(Severity::kWarning, "plaintext_listener", warning);
+  WarnIfOpenBehindProxy(config, ports);
   if (config.grpc_server == "library") {
     spdlog::warn(
         "--grpc-server library has no effect, because only the built-in server exists. Remove the "

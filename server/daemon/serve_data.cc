@@ -39,6 +39,30 @@ bool HoldsNode(const std::string& data_dir) {
   return std::filesystem::exists(data_dir + "/identity.json", error) || error;
 }
 
+// Without a final slash. It stays relative if the working directory is gone.
+std::filesystem::path AbsoluteDataDir(const std::string& data_dir) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(data_dir, error).lexically_normal();
+  if (error) path = data_dir;
+  return path.has_filename() ? path : path.parent_path();
+}
+
+// A backup may have been restored into the root of a volume, one level above the data directory.
+absl::Status CheckIsNotInsideNode(const std::string& data_dir) {
+  if (HoldsNode(data_dir) || IsBeingRebuilt(data_dir)) return absl::OkStatus();
+  const std::filesystem::path parent = AbsoluteDataDir(data_dir).parent_path();
+  std::error_code ignored;
+  // Other programs have files named identity.json, too.
+  if (!std::filesystem::exists(parent / "identity.json", ignored) ||
+      !std::filesystem::is_directory(parent / "state", ignored)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("could not create a node in ", data_dir, ": its parent directory has a node's ",
+                   "data. To serve that data, use --data-dir ", parent.string(),
+                   ". For a new node, choose a directory outside it"));
+}
+
 // Marks a directory whose times may lie in the future.
 constexpr char kTestClockMark[] = "TEST_CLOCK";
 
@@ -121,6 +145,7 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, data));
   }
   if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*data->dir));
+  data->is_restored_founder = restored.has_value();
   return KnownMembers(*data->dir);
 }
 
@@ -153,6 +178,7 @@ absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
                          std::unique_ptr<Membership>* membership) {
   RETURN_IF_ERROR(CheckTestClockUse(config));
+  RETURN_IF_ERROR(CheckIsNotInsideNode(config.data_dir));
   data->process.names = std::make_unique<AddressBook>(
       std::make_unique<DnsResolver>(), AddressBook::Options{.dialer = data->process.tls->dialer()});
   ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, data));
@@ -177,6 +203,11 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
   }
   RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, data));
   return AdoptSafeguards(config, *(*membership)->Get(), data);
+}
+
+void LogEmptyCluster(const ServeConfig& config, const ServedData& data) {
+  if (!data.founds_cluster || data.is_restored_founder) return;
+  spdlog::info("created a new, empty cluster in {}", AbsoluteDataDir(config.data_dir).string());
 }
 
 }  // namespace holdfast

@@ -21,6 +21,9 @@ namespace holdfast {
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
                          std::unique_ptr<Membership>* membership);
 
+// Logs a line if this start has founded a cluster without jobs.
+void LogEmptyCluster(const ServeConfig& config, const ServedData& data);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_

@@ -90,6 +90,8 @@ struct ServedData {
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;    // this start made the data directory, and a cluster of this node
   bool founds_cluster = false;  // this start made the cluster, alone or with others
+  // This start found the restored data of one of several founders.
+  bool is_restored_founder = false;
   std::optional<uint32_t> replicas_at_join;  // the cluster's setting, if this start joined it
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<Ballast> ballast;

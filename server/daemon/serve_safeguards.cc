@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/logging.h"
@@ -14,6 +15,7 @@
 #include "server/auth/gatekeeper.h"
 #include "server/cluster/data_dir/security_record.h"
 #include "server/cluster/security_keeper.h"
+#include "server/config/address.h"
 #include "server/config/safeguards.h"
 #include "server/daemon/serve_security.h"
 
@@ -42,6 +44,23 @@ std::string WhyTokensAreExpected(const ServedPorts& ports) {
   const bool checks_certificates = (keeper.stance().enforced & kClientCertificatesGuard) != 0;
   if (checks_certificates && PlaintextWarnings(ports).empty()) return "";
   return ServesOtherMachines(ports) ? "other machines can reach it" : "";
+}
+
+// `host`: NAME or NAME:PORT. Containers reach their own machine by the last two names.
+bool IsHostForLocalClients(const std::string& host) {
+  const std::string address = absl::AsciiStrToLower(host) + ":";
+  const std::string name = address.substr(0, address.find(':'));
+  return IsForLoopback(address) || name.ends_with(".localhost") || name == "host.docker.internal" ||
+         name == "host.containers.internal";
+}
+
+// Empty: no setting suggests a proxy.
+std::string FlagThatSuggestsProxy(const ServeConfig& config, const ServedPorts& ports) {
+  if (ports.http == nullptr && ports.sqs == nullptr) return "";
+  if (!std::ranges::all_of(config.http_hosts, IsHostForLocalClients)) return "--http-hosts";
+  const std::string& url = config.sqs_public_url;
+  if (ports.sqs == nullptr || url.empty()) return "";
+  return IsHostForLocalClients(url.substr(url.rfind('/') + 1)) ? "" : "--sqs-public-url";
 }
 
 void LogNewOpenDoors(ServedPorts* ports) {
@@ -153,6 +172,17 @@ std::vector<std::string> OpenDoors(const ServedPorts& ports) {
         "tokens and jobs may cross the network unencrypted: require TLS on all ports");
   }
   return doors;
+}
+
+void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedPorts& ports) {
+  const std::string flag = FlagThatSuggestsProxy(config, ports);
+  if (flag.empty() || RequiresTokens(*ports.data.security)) return;
+  if (ServesOtherMachines(ports) || !WhyTokensAreExpected(ports).empty()) return;
+  LogEvent(Severity::kWarning, "open_behind_proxy",
+           absl::StrCat(flag,
+                        " suggests a proxy, but this node requires no token. Unless the proxy "
+                        "authenticates its clients, they can read and delete all jobs: set --auth "
+                        "required"));
 }
 
 std::string MissingCredentialsFinding(const SecurityKeeper& security) {

@@ -36,6 +36,10 @@ void SeekSafeguardAgreement(ServedMember* member);
 // One sentence for each way in which the node is open although it should not be. Any thread.
 std::vector<std::string> OpenDoors(const ServedPorts& ports);
 
+// Logs a warning if a loopback node without tokens has a setting that suggests a proxy. It is no
+// open door, because the proxy may authenticate the clients.
+void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedPorts& ports);
+
 // For a standby: which of the voters' credentials it would reject. Empty: none. Any thread.
 std::string MissingCredentialsFinding(const SecurityKeeper& security);
 

@@ -147,6 +147,20 @@ class Files(Case):
             self.lab.run("backup", "restore", "-", "--data-dir", name, stdin=RECORDED.read_bytes())
             self.assertEqual((self.lab.folder / name / ".gitignore").read_text(), text)
 
+    def test_no_empty_cluster_starts_inside_a_restored_directory(self) -> None:
+        # The image's data directory is one level below its volume.
+        self.lab.run("backup", "restore", "-", "--data-dir", "volume", stdin=RECORDED.read_bytes())
+        _, errors = self.lab.run("serve", "--data-dir", "volume/data/", "--listen", "127.0.0.1:0",
+                                 code=1)
+        self.assertIn(f"use --data-dir {self.lab.folder.resolve()}/volume.", errors)
+        self.assertFalse((self.lab.folder / "volume/data").exists())
+        (self.lab.folder / "identity.json").write_text("of another program")
+        for name, is_empty in {"volume": False, "new": True}.items():
+            server = self.lab.start(name).wait_ready()
+            server.stop()
+            self.assertEqual(f"new, empty cluster in {server.data}" in server.log.read_text(),
+                             is_empty)
+
     def test_nothing_is_overwritten_or_mixed(self) -> None:
         old = self.source()
         for name in ("one", "two"):

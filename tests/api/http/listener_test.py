@@ -36,6 +36,20 @@ class ListenerTest(unittest.TestCase):
         self.assertEqual(re.findall(r"HTTP/1.1 (\d+)", text), ["200", "200", "404", "200"])
         self.assertNotIn("# HELP", text)
 
+    def test_open_node_warns_if_its_settings_suggest_a_proxy(self) -> None:
+        sqs = {"listen_sqs": "127.0.0.1:0"}
+        cases: list[tuple[dict[str, str], int]] = [
+            ({"http_hosts": "queues.example.com"}, 1),
+            (sqs | {"sqs_public_url": "https://sqs.example.com"}, 1),
+            (sqs | {"sqs_public_url": "http://localhost:9324"}, 0),
+            ({"http_hosts": "host.docker.internal"}, 0),
+            ({"http_hosts": "queues.example.com", "auth": "required"}, 0)]
+        for settings, count in cases:
+            node = Node(self, (), log_format="json", **settings)
+            node.wait_until(lambda node=node: "serves gRPC" in node.log.read_text())
+            node.stop()
+            self.assertEqual(len(node.events("open_behind_proxy")), count, settings)
+
     def test_foreign_host_learns_nothing_but_health(self) -> None:
         node = Node(self, http_hosts="Proxy.example.com:443").wait_ready()
         paths = ["/v1/Holdfast/ListQueues", "/auth/session", "/metrics", "/healthz", "/readyz"]

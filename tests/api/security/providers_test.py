@@ -117,6 +117,17 @@ class Recipes(WithProvider):
         self.check({"roles": [*teams, "ops"]}, "admin")
         self.assertIn("more than 32", self.node.post(signed(roles=teams), WHOAMI)[1])
 
+    def test_scope_that_exceeds_the_rules_is_logged_once(self) -> None:
+        Path("rules").write_text("roles = viewer -> monitor\n")
+        self.claims = {}
+        self.node = SecuredNode(self, **self.settings, jwt_rules="rules").wait_ready()
+        self.check({"roles": ["viewer"], "scope": "holdfast:monitor"}, "monitor")
+        for subject in ("first", "second"):
+            self.check({"sub": subject, "scope": "holdfast:admin"}, "admin")
+        self.node.stop()
+        (event,) = self.node.events("jwt_scope_exceeds_rules")
+        self.assertIn("first", str(event))
+
 
 class Keys(WithProvider):
     def await_failure(self, node: SecuredNode, cause: str) -> None:
