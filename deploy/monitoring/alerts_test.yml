@@ -498,3 +498,16 @@ tests:
       - expr: sum by (instance) (ALERTS{alertname="HoldfastTokenFileUnusable",alertstate="firing"})
         eval_time: 45m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_build_info{job="bad",instance="1",cluster_id="a"}', values: '1x10 stale'}
+      - {series: 'holdfast_build_info{job="bad",instance="2",cluster_id="b"}', values: '_x30 1x30'}
+      - {series: 'holdfast_build_info{job="good-pair",instance="1",cluster_id="a"}', values: '1x30 stale'}
+      - {series: 'holdfast_build_info{job="good-pair",instance="2",cluster_id="b"}', values: '_x20 1x40'}
+      - {series: 'holdfast_build_info{job="good-moved",instance="1",cluster_id="a"}', values: '1x10 stale'}
+      - {series: 'holdfast_build_info{job="good-moved",instance="2",cluster_id="a"}', values: '_x30 1x30'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastClusterReplaced",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]

@@ -177,6 +177,13 @@ class ChartTest(unittest.TestCase):
                         if container["name"] == "resize")
         self.assertEqual(invocation(container, {})[1]["HOLDFAST_WARNINGS"], "error")
 
+    def test_hook_that_resizes_unconditionally_rejects_warnings(self) -> None:
+        objects = render(VARIANTS["unguarded"] | {"resize": {"hook": "always"}})
+        (container,) = (container for pod in pod_templates(objects)
+                        for container in pod["spec"]["containers"] if container["name"] == "resize")
+        arguments, environment = invocation(container, {})
+        self.assertEqual((arguments[0], environment["HOLDFAST_WARNINGS"]), ("cluster", "error"))
+
     def test_immutable_fields_are_those_of_the_released_chart(self):
         old, new = (only("StatefulSet", render({}, chart=chart))["spec"]
                     for chart in (RELEASED_CHART, CHART))

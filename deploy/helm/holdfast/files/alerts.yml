@@ -55,6 +55,21 @@ groups:
           description: >-
             Look for a pending pod, or add the node to the scrape configuration.
 
+      # More ids have appeared than ever ran side by side. A pod's `instance` may change with its id.
+      - alert: HoldfastClusterReplaced
+        expr: |
+          count by (job, namespace) (
+            count by (job, namespace, cluster_id) (max_over_time(holdfast_build_info[6h])))
+          > max_over_time(count by (job, namespace) (
+            count by (job, namespace, cluster_id) (holdfast_build_info))[6h:1m])
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has a new cluster id, and may have started empty."
+          description: >-
+            Check the nodes' volumes and `--data-dir`. After a deliberate restore or recovery, silence this
+            alert for 6 hours.
+
       - alert: HoldfastNoLeader
         expr: holdfast_shards_leaderless > 0
         for: 1m

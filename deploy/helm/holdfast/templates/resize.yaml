@@ -74,6 +74,10 @@ spec:
     {{- else }}
     {{- include "holdfast.pod" (list . "-resize") | nindent 4 }}
       containers: {{- include "holdfast.resizeContainer" (list . list) | nindent 8 }}
+            {{- if not $shrinks }}
+            # A rollback during a switch-over must not remove the other region either.
+            - {name: HOLDFAST_WARNINGS, value: error}
+            {{- end }}
       volumes: {{- include "holdfast.clientVolumes" (list . "admin") | trim | nindent 8 }}
     {{- end }}
       restartPolicy: Never
