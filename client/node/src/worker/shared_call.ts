@@ -2,6 +2,7 @@
 
 import { types } from 'node:util';
 import { Cancellation, type CancelledBy } from '../job/cancellation';
+import { isError } from '../model/error_text';
 import type { WorkResult } from '../generated/holdfast/v1/job';
 import { inNewContext, verdictAfter } from '../job/handler';
 import { checkEnd } from '../job/handler_end';
@@ -16,6 +17,14 @@ import { performance } from '../model/real_time';
 
 /** A returned outcome, such as Retry, counts as thrown. */
 export type Ending = { error: unknown } | { value: unknown };
+
+function isSettled(value: unknown): value is PromiseSettledResult<unknown> {
+  if (typeof value !== 'object' || value === null || !('status' in value)) return false;
+  const { status } = value;
+  const fits =
+    status === 'rejected' ? 'reason' in value : status === 'fulfilled' && 'value' in value;
+  return fits && Object.keys(value).length === 2;
+}
 
 export class SharedCall implements Running {
   readonly job: Job;
@@ -65,6 +74,7 @@ export class SharedCall implements Running {
       const value = await awaitWork(handler(this.given, { signal: this.cancellation.signal }));
       // A handler that returns after its signal may have given up halfway.
       if (verdictIn(value) === undefined) this.cancellation.signal.throwIfAborted();
+      if (Array.isArray(value) && !this.decided) this.failRejected(value);
       return value;
     };
     try {
@@ -90,6 +100,17 @@ export class SharedCall implements Running {
     };
     for (const held of this.jobs) held.decide();
     return new Map(this.jobs.map((held) => [held, checkEnd(held.job, verdictOf(held.job))]));
+  }
+
+  /** For the value of `Promise.allSettled`. A program's own results may have that status too. */
+  private failRejected(results: unknown[]): void {
+    if (results.length !== this.given.length) return;
+    const areAllSettled = results.every(isSettled);
+    this.given.forEach((job, i) => {
+      const result = results[i];
+      if (!isSettled(result) || result.status !== 'rejected') return;
+      if (areAllSettled || isError(result.reason)) job.failure ??= { error: result.reason };
+    });
   }
 
   /** The handler has stopped because a job was cancelled or lost, as with `throwIfAborted`. */

@@ -128,6 +128,22 @@ test('each job has its own verdict, result and follow-ups', async (t) => {
   assert.deepEqual(await failuresOf('own.next', 'ready'), ['4:0', '5:0']);
 });
 
+// The jobs whose promises were rejected used to be deleted.
+test('after allSettled, the rejected jobs fail', async (t) => {
+  await hf.enqueueMany('settled', range(4));
+  const send = async ({ data }) => data % 2 && Promise.reject(data === 1 ? new Error('no') : 'no');
+  const handler = (jobs) => Promise.allSettled(jobs.reverse().map(send));
+  await start(t, 'settled', handler, { maxJobs: 4 }).reaches({ done: 2, failed: 2 });
+  assert.deepEqual(await failuresOf('settled', 'delayed'), ['1:1', '3:1']);
+});
+
+test("a program's own status `rejected` is a result", async (t) => {
+  const ids = await hf.enqueueMany('review', range(2), { keepFinished: '1h' });
+  const results = [{ status: 'approved' }, { status: 'rejected', reason: 'spam' }];
+  start(t, 'review', () => results, { maxJobs: 2 });
+  assert.deepEqual(await Promise.all(ids.map((id) => hf.waitForJob(id))), results);
+});
+
 test('results of the wrong length are lost, and the record says so', async (t) => {
   const [id] = await hf.enqueueMany('short', range(2), { keepFinished: '1h' });
   start(t, 'short', () => ['one'], { maxJobs: 2 });
