@@ -70,6 +70,7 @@ func MustConnect(endpoints string, options ...ClientOption) *Client {
 // Calls for a [PendingJob] get up to 3 s to finish.
 func (c *Client) Close() error {
 	c.awaitPendingCalls()
+	c.renewals.warnOfOpen(c)
 	c.cluster.close()
 	return nil
 }

@@ -50,6 +50,7 @@ func (c *Client) Enqueue(
 	if err != nil {
 		return Enqueued{Err: err}, err
 	}
+	noteEnqueue(ctx, queue, spec)
 	if c.policy.HeaderValue() != "" { // The server would reject a shared call as a whole.
 		result := c.sendShared(ctx, queue, []*pb.JobSpec{spec})[0]
 		return result.Enqueued, result.Err
@@ -106,6 +107,7 @@ func (c *Client) jobSpecs(
 func (c *Client) sendInParts(
 	ctx context.Context, queue string, specs []*pb.JobSpec, batch *pb.BatchSpec,
 ) ([]Enqueued, error) {
+	noteEnqueue(ctx, queue, specs...)
 	results := make([]Enqueued, 0, len(specs))
 	for len(specs) > 0 {
 		count := share.Fit(specs, func(spec *pb.JobSpec) int { return proto.Size(spec) })

@@ -17,7 +17,8 @@ const (
 
 // PendingJob is a stored job that waits for the end of your transaction. It is safe for concurrent
 // use. The client renews it while it is reachable, and the job runs 60 s after the last renewal. So
-// a crash after the commit cannot lose it.
+// a crash after the commit cannot lose it. If it is collected or its client closes before you have
+// decided, the client logs the warning pending_undecided.
 //
 // Only the first Release, Cancel or Abandon counts. If Commit returns an error, call Abandon before
 // any deferred Cancel, because the commit may have succeeded.
@@ -45,6 +46,7 @@ func (c *Client) EnqueuePending(
 	if ctx.Err() != nil {
 		return nil, interrupted(ctx.Err(), begin, setback{})
 	}
+	noteEnqueue(ctx, queue, spec)
 	// The call outlives ctx, because only its response has the token that can cancel the job.
 	added, failed := make(chan *PendingJob), make(chan error, 1)
 	c.pendingCalls.Add(1)

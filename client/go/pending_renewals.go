@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/limits"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 const pendingRenewalInterval = 10 * time.Second
@@ -21,8 +23,10 @@ type pendingRenewals struct {
 	interval time.Duration // 0: the default.
 
 	mu   sync.Mutex
-	open map[*pb.PendingJob]openPending // Nil exactly while no goroutine runs.
+	open openPendings // Nil exactly while no goroutine runs.
 }
+
+type openPendings map[*pb.PendingJob]openPending
 
 type openPending struct {
 	queue  string
@@ -33,7 +37,7 @@ func (r *pendingRenewals) add(job *PendingJob, queue string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open == nil {
-		r.open = map[*pb.PendingJob]openPending{}
+		r.open = openPendings{}
 		go r.run(job.client)
 	}
 	r.open[job.ticket] = openPending{queue, weak.Make(job)}
@@ -52,7 +56,8 @@ func (r *pendingRenewals) run(c *Client) {
 			return
 		case <-time.After(cmp.Or(r.interval, pendingRenewalInterval)):
 		}
-		queues := r.byQueue()
+		queues, dropped := r.byQueue()
+		warnOfUndecided(c, dropped, "was garbage collected")
 		if len(queues) == 0 {
 			return
 		}
@@ -62,13 +67,15 @@ func (r *pendingRenewals) run(c *Client) {
 	}
 }
 
-// byQueue returns the jobs to renew. If there are none, the goroutine must end.
-func (r *pendingRenewals) byQueue() map[string][]*pb.PendingJob {
+// byQueue returns the jobs to renew, and those that were collected. If there are none to renew, the
+// goroutine must end.
+func (r *pendingRenewals) byQueue() (map[string][]*pb.PendingJob, openPendings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	queues := map[string][]*pb.PendingJob{}
+	queues, dropped := map[string][]*pb.PendingJob{}, openPendings{}
 	for ticket, job := range r.open {
 		if job.handle.Value() == nil {
+			dropped[ticket] = job
 			delete(r.open, ticket)
 		} else {
 			queues[job.queue] = append(queues[job.queue], ticket)
@@ -77,7 +84,21 @@ func (r *pendingRenewals) byQueue() map[string][]*pb.PendingJob {
 	if len(queues) == 0 {
 		r.open = nil
 	}
-	return queues
+	return queues, dropped
+}
+
+// warnOfOpen is for a client that closes.
+func (r *pendingRenewals) warnOfOpen(c *Client) {
+	r.mu.Lock()
+	open := maps.Clone(r.open)
+	r.mu.Unlock()
+	warnOfUndecided(c, open, "has outlived its client")
+}
+
+func warnOfUndecided(c *Client, jobs openPendings, what string) {
+	for ticket, job := range jobs {
+		c.warn(job.queue, newWarning(warnings.PendingUndecided, "Job %d %s.", ticket.JobId, what))
+	}
 }
 
 func (r *pendingRenewals) renew(c *Client, queue string, tickets []*pb.PendingJob) {

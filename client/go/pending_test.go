@@ -39,7 +39,7 @@ func TestFirstDecisionCountsEvenAfterItsContextHasEnded(t *testing.T) {
 }
 
 func TestPendingJobIsRenewedWhileItIsReachable(t *testing.T) {
-	f := start(t)
+	f, log := start(t).logged()
 	isRenewing := holdfast.RenewPendingEvery(f.hf, 20*time.Millisecond)
 	for range 2 { // The second job must start the goroutine again.
 		job := f.pending()
@@ -53,6 +53,22 @@ func TestPendingJobIsRenewedWhileItIsReachable(t *testing.T) {
 		}
 		runtime.KeepAlive(job)
 		f.await(func() bool { runtime.GC(); return !isRenewing() })
+	}
+	f.await(func() bool { return log.count("[pending_undecided]") == 1 })
+}
+
+func TestCloseWarnsOnlyOfAPendingJobWithoutADecision(t *testing.T) {
+	node := start(t)
+	for want := range 2 {
+		f, log := node.logged()
+		f.pending().Release(f.ctx)
+		f.pending().Cancel(f.ctx)
+		job := f.pending()
+		if want == 0 {
+			job.Abandon()
+		}
+		is(t, f.hf.Close(), nil)
+		equal(t, log.count("[pending_undecided]"), want)
 	}
 }
 

@@ -19,7 +19,11 @@ type task interface {
 // supervise runs a handler on another goroutine, which may hang or end without returning.
 func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
 	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
-	ctx = context.WithValue(ctx, handlerPlace{}, handlerPlace{w, queue})
+	place := handlerPlace{w: w, queue: queue}
+	if a, isSingle := t.(*attempt); isSingle {
+		place.flow = &a.flow
+	}
+	ctx = context.WithValue(ctx, handlerPlace{}, place)
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
 	defer cancel()
 	ended := make(chan error, 1)

@@ -132,6 +132,9 @@ func (w *workflow) suspension() *pb.CompleteRequest {
 		request.Steps = w.restartRows()
 		return request
 	}
+	if w.enqueuedTo != "" {
+		w.warn(warnings.EnqueueOutsideStep, "Job %d enqueues to %q.", w.job.ID, w.enqueuedTo)
+	}
 	var out outgoing
 	if w.resends || !w.allowsWaits {
 		for call := range w.calls {

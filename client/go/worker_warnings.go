@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"slices"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/warnings"
@@ -70,6 +71,21 @@ func (j *RawJob) warnIfDone(what string) {
 type handlerPlace struct {
 	w     *Worker
 	queue string
+	flow  *workflow // Nil for a handler of many jobs.
+}
+
+// noteEnqueue remembers that a handler adds jobs which its replay would add again.
+func noteEnqueue(ctx context.Context, queue string, specs ...*pb.JobSpec) {
+	place, _ := ctx.Value(handlerPlace{}).(handlerPlace)
+	w, lacksKey := place.flow, func(spec *pb.JobSpec) bool { return spec.DedupKey == "" }
+	if w == nil || ctx.Value(insideStep{w}) != nil || !slices.ContainsFunc(specs, lacksKey) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.running == 0 { // A step's function may use the handler's context in place of its own.
+		w.enqueuedTo = queue
+	}
 }
 
 // warnOfOwnWorker warns if ctx is that of a handler whose slots the awaited queue shares.

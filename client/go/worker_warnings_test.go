@@ -174,3 +174,41 @@ func TestWaitWarnsOnlyIfItsHandlerSharesTheSlots(t *testing.T) {
 		equal(t, log.count("[wait_for_own_worker]"), n)
 	}
 }
+
+func TestEnqueueWarnsOnlyIfAReplayRepeatsIt(t *testing.T) {
+	f := start(t)
+	for how, want := range map[string]int{
+		"one": 1, "many": 1, "key": 0, "step": 0, "step with the handler's context": 0, "no wait": 0,
+	} {
+		f, log := f.logged()
+		add := func(ctx context.Context, options ...holdfast.JobOption) (uint64, error) {
+			job, err := f.hf.Enqueue(ctx, "mail", 1, options...)
+			return job.ID, err
+		}
+		_, _ = f.outcome("q", 1, workerOptions{}, func(ctx context.Context, job *intJob) error {
+			switch how {
+			case "one":
+				must(add(ctx))
+			case "many":
+				must(f.hf.EnqueueMany(ctx, "mail", holdfast.Items(1, 2)))
+			case "key":
+				must(add(ctx, holdfast.DedupKey("key")))
+			case "no wait":
+				must(add(ctx))
+				return nil
+			default:
+				must(holdfast.Step(ctx, job, "add", func(own context.Context) (uint64, error) {
+					if how == "step" {
+						return add(own)
+					}
+					return add(ctx)
+				}))
+			}
+			return holdfast.Sleep(ctx, job, time.Hour)
+		})
+		must(f.hf.DeleteQueue(f.ctx, "q"))
+		if got := log.count("[enqueue_outside_step]"); got != want {
+			t.Errorf("%s: got %d warnings, want %d", how, got, want)
+		}
+	}
+}

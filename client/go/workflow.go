@@ -65,6 +65,8 @@ type workflow struct {
 	check    replayCheck
 	asked    map[string]bool // The names that the handler has given to Receive.
 
+	enqueuedTo string // The queue of a job that this run has added outside a step.
+
 	running       int // The count of storing.
 	handlerMoves  int // Rises when the handler's goroutine works beside a running step.
 	handlerInStep bool

@@ -7,6 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Client, FakeHoldfast, HoldfastError, QueueFull } from '../dist/index.mjs';
 import { startCluster, until } from './support/cluster.mjs';
+import { collectWarnings } from './support/logged_warnings.mjs';
 
 // Exits once it has seen two renewals of a job.
 const WATCH = `
@@ -69,11 +70,22 @@ test('renewals go on while the event loop is blocked', async (t) => {
 test('renewals end when the program can no longer decide', async (t) => {
   setFlagsFromString('--expose-gc');
   const [hf, collect] = [connect(t), runInNewContext('gc')];
+  const logged = collectWarnings(t);
   const { id, cancel } = await hf.enqueuePending('dropped', 1);
   await hf.enqueuePending('dropped', 2).then(() => {});
   const { pending } = hf.backend.leases;
   await until(() => (collect(), pending.size < 2), 1_000);
   assert.deepEqual([[...pending.keys()], await cancel()], [[BigInt(id)], true]);
+  assert.deepEqual(logged(), ['dropped pending_undecided']);
+});
+
+test('close warns only of a job without a decision', async (t) => {
+  const [hf, logged] = [connect(t), collectWarnings(t)];
+  for (const how of ['release', 'cancel', 'abandon']) await (await hf.enqueuePending(how))[how]();
+  const job = await hf.enqueuePending('undecided');
+  await hf.close();
+  job.abandon();
+  assert.deepEqual(logged(), ['undecided pending_undecided']);
 });
 
 test('a decision that fails is logged, and retried in the background', async (t) => {

@@ -6,6 +6,7 @@ import type { WireLease } from '../job/renewal/renewal_wire';
 import { describeError } from '../model/error_text';
 import { HoldfastError, fromStatus, tooOld } from '../model/errors';
 import { clearTimeout, setTimeout } from '../model/real_time';
+import type { Warn } from '../model/warning_log';
 import type { Service } from '../transport/nodes';
 import type { EnqueueResult } from './producer';
 import type { Prepared } from './sender';
@@ -13,7 +14,7 @@ import type { Prepared } from './sender';
 /**
  * A stored job that no worker gets yet. The client renews it, even while the event loop is blocked,
  * until you decide, the client closes, or this object is garbage collected. The job runs 60 seconds
- * after its last renewal.
+ * after its last renewal. If you have not decided, the client logs `pending_undecided`.
  *
  * Only the first call of a method counts. In an outage, `release` and `cancel` still resolve, after
  * at most 3 seconds. The client then retries for 10 minutes. If you close it, it gives up
@@ -46,7 +47,11 @@ export class PendingJobs {
   /** How long an outage may hold up a request whose transaction has ended. */
   patienceMs = 3_000;
   private readonly inFlight = new Set<Promise<unknown>>();
-  private readonly dropped = new FinalizationRegistry<WireLease>((job) => this.forget(job));
+  private readonly undecided = new Map<WireLease, { queue: string; log: Warn }>();
+  private readonly dropped = new FinalizationRegistry<WireLease>((job) => {
+    this.warnIfUndecided(job, 'was garbage collected');
+    this.forget(job);
+  });
   private closed = false;
 
   constructor(
@@ -54,11 +59,15 @@ export class PendingJobs {
     private readonly leases: Leases,
   ) {}
 
-  async add(queue: string, prepared: Prepared): Promise<PendingJob> {
+  async add(queue: string, prepared: Prepared, log: Warn): Promise<PendingJob> {
     const job = await this.track(this.store(queue, prepared));
     this.leases.setPending({ ...job, action: 'renew', everyMs: this.renewEveryMs });
+    this.undecided.set(job, { queue, log });
     // Each method holds this function, so the renewals also go on if a caller keeps only those.
-    const isFirst = (): boolean => this.dropped.unregister(isFirst);
+    const isFirst = (): boolean => {
+      this.undecided.delete(job);
+      return this.dropped.unregister(isFirst);
+    };
     this.dropped.register(isFirst, job, isFirst);
     let isCancelled = false;
     return {
@@ -82,6 +91,13 @@ export class PendingJobs {
   async close(): Promise<void> {
     this.closed = true;
     await Promise.allSettled(this.inFlight);
+    for (const job of this.undecided.keys()) this.warnIfUndecided(job, 'has outlived its client');
+  }
+
+  private warnIfUndecided(job: WireLease, what: string): void {
+    const entry = this.undecided.get(job);
+    this.undecided.delete(job);
+    entry?.log('pending_undecided', entry.queue, `Job ${job.jobId} ${what}.`);
   }
 
   private forget(job: WireLease): void {

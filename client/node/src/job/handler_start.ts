@@ -1,5 +1,5 @@
-// Watches what a handler does before its first await. To follow it further would take async hooks,
-// which slow down every promise of the process.
+// Watches what a handler does before its first await, and directly after it has awaited a handle.
+// To follow it further would take async hooks, which slow down every promise of the process.
 
 import type { Job } from './job';
 import type { Warn } from '../model/warning_log';
@@ -15,6 +15,10 @@ type AnyHandler = (jobs: Job | Job[], context: unknown) => unknown;
 /** The job whose handler is on the stack, and the queues that share its slots. */
 let starting: Job | undefined;
 let sharing: readonly string[] = [];
+/** The job whose handler has just got the result of a handle. */
+let resumed: Job | undefined;
+
+const RESOLVED = Promise.resolve();
 
 function countWork(): number {
   const runtime = process as { getActiveResourcesInfo?: () => string[] };
@@ -61,4 +65,22 @@ export function watchStart<H>(handler: H, queues: readonly string[]): H {
 export function checkWait(queue: string, log: Warn): void {
   if (starting?.encoder.giveWarning !== log || !sharing.includes(queue)) return;
   log('wait_for_own_worker', queue, `The handler of ${starting.describe()} uses enqueueAndWait.`);
+}
+
+/**
+ * Call it with the job before resolving its handle, and without one afterwards. An `await` of the
+ * handle continues in the second microtask, so only that code runs between the two marks.
+ * @internal
+ */
+export function markResumed(job?: Job): void {
+  void RESOLVED.then().then(() => (resumed = job));
+}
+
+/**
+ * For a job without a dedup key, which a replay of the running handler would add again.
+ * @internal
+ */
+export function noteEnqueue(queue: string): void {
+  const job = starting ?? resumed;
+  if (job !== undefined && !job.durable?.control.steps.isInside) job.enqueuedTo = queue;
 }

@@ -453,3 +453,37 @@ test('the row cache is bounded, and notices another history', () => {
     [0, 1, 1],
   );
 });
+
+const nap = (job) => job.sleep('1h');
+const first = (job) => job.step('first', () => 1);
+for (const [name, warns, handler] of [
+  ['at the start', true, async (job, add) => (await add(), nap(job))],
+  ['after a step', true, async (job, add) => (await first(job), await add(), nap(job))],
+  ['in a step', false, async (job, add) => (await job.step('add', add), nap(job))],
+  ['with a key', false, async (job, add) => (await add({ dedupKey: 'one' }), nap(job))],
+  ['after the last wait', false, async (job, add) => (await nap(job), add())],
+  ['before a restart', false, async (job, add) => job.data || (await add(), job.restart(1))],
+]) {
+  test(`an enqueue ${name} ${warns ? 'warns' : 'does not warn'}`, async (t) => {
+    const [lab, queue] = [await startLab(t), `enqueues${++queues}`];
+    const id = await lab.add(queue);
+    const add = (options) => lab.hf.enqueue(`${queue}.mail`, 1, options);
+    await lab.drain({ [queue]: async (job) => (await handler(job, add), 'end') });
+    assert.deepEqual(
+      [await lab.end(id), lab.warnings],
+      ['end', warns ? ['enqueue_outside_step'] : []],
+    );
+  });
+}
+
+test('the enqueue of one job does not count for another that goes on beside it', async (t) => {
+  const [lab, queue] = [await startLab(t), `enqueues${++queues}`];
+  await lab.hf.enqueueMany(queue, [0, 1, 0, 1, 0, 1, 0, 1]);
+  await lab.drain({
+    async [queue](job) {
+      await first(job);
+      await (job.data ? lab.hf.enqueue(`${queue}.mail`) : nap(job));
+    },
+  });
+  assert.deepEqual(lab.warnings, []);
+});

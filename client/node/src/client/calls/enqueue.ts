@@ -1,6 +1,6 @@
 // The calls that add jobs: one, many, or those of a batch.
 
-import { checkWait } from '../../job/handler_start';
+import { checkWait, noteEnqueue } from '../../job/handler_start';
 import { fromDuration, toDuration, toMs } from '../../model/duration';
 import { type HoldfastError, closedError } from '../../model/errors';
 import { encodeItem, encodeItems } from '../../model/item';
@@ -19,6 +19,7 @@ import { KEEP_MS } from './history';
 
 function prepare(client: Caller, queue: string, item: unknown, shared: EnqueueOptions): Prepared {
   const { spec, timeout } = encodeItem(queue, item, shared, client);
+  if (!spec.dedupKey) noteEnqueue(queue);
   return { spec, timeoutMs: optional(toMs, timeout, 'timeout') ?? client.timeoutMs };
 }
 
@@ -68,7 +69,7 @@ export async function enqueuePending(
   const name = toText(queue, 'queue');
   const job = prepare(client, name, data, ENQUEUE_OPTIONS.read(options));
   if (client.sender.closed) throw closedError('the client');
-  return client.backend.pendingJobs().add(name, job);
+  return client.backend.pendingJobs().add(name, job, client.warningLog.log);
 }
 
 export async function enqueueAndWait<R>(
@@ -82,6 +83,7 @@ export async function enqueueAndWait<R>(
   const name = toText(queue, 'queue');
   const { spec, timeout } = encodeItem(name, data, set, client);
   checkWait(name, client.warningLog.log);
+  if (!spec.dedupKey) noteEnqueue(name);
   const waitMs = optional(toMs, timeout, 'timeout');
   const keepMs = Math.max(KEEP_MS, Math.min(waitMs ?? 0, KEEP_MS_MAX));
   spec.keepFinished = toDuration(Math.max(keepMs, fromDuration(spec.keepFinished)));

@@ -49,6 +49,8 @@ export abstract class DurableJob {
   unreadMessages: number | undefined;
   /** @internal */
   deferred: (() => unknown)[] | undefined;
+  /** @internal The queue of a job that this run has added outside a step. */
+  enqueuedTo: string | undefined;
 
   /** For middleware: `next` has resolved because the job is being suspended, and is not done. */
   get suspended(): boolean {
@@ -197,7 +199,7 @@ export abstract class DurableJob {
 
   /** @internal */
   forgetRun(): void {
-    this.durable = this.unreadMessages = undefined;
+    this.durable = this.unreadMessages = this.enqueuedTo = undefined;
   }
 
   private run(this: Job, method: string): Durable {

@@ -10,6 +10,7 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type Suspension, Unfinished, verdictIn } from '../../model/verdicts';
 import { describeError } from '../../model/error_text';
+import { markResumed } from '../handler_start';
 import type { Job } from '../job';
 import { excuseRejections } from './abandoned_branches';
 import { Call } from './call';
@@ -25,6 +26,9 @@ import { Run } from './run';
 import { StepRunner } from './step_runner';
 import { Turns } from './turns';
 import type { Wait, Work } from './wait';
+
+/** A long replay pays only for its first results. */
+const WATCHED_TURNS = 20;
 
 export class RunControl implements HandleOwner {
   readonly run: Run;
@@ -250,6 +254,8 @@ export class RunControl implements HandleOwner {
       return;
     }
     this.turnCount += 1;
+    const isWatched = this.turnCount <= WATCHED_TURNS;
+    if (isWatched) markResumed(this.run.job);
     try {
       wait.finish?.();
       const value = wait.read();
@@ -258,6 +264,7 @@ export class RunControl implements HandleOwner {
     } catch (error) {
       this.reject(wait, error);
     }
+    if (isWatched) markResumed();
     if (!this.run.isOver) this.reactions.released(wait);
   }
 
@@ -302,6 +309,9 @@ export class RunControl implements HandleOwner {
     if (allowsWaits) suspension.progress = job.notes?.progress;
     suspension.unreadMessages = this.outgoing.inbox.unreadCount;
     job.suspension = suspension;
+    if (job.enqueuedTo !== undefined && this.restart === undefined) {
+      job.logWarning('enqueue_outside_step', `Job ${job.id} enqueues to '${job.enqueuedTo}'.`);
+    }
     keeper.marked?.(suspension);
     excuseRejections(this.reactions.errors);
     this.run.abandon();
