@@ -142,6 +142,7 @@ public final class Batch {
   }
 
   private List<EnqueueResult> send(List<JobSpec> jobs, BatchSpec.Builder batch) {
+    Invocation.noteEnqueue(queue, jobs);
     var request = EnqueueRequest.newBuilder().setQueue(queue).addAllJobs(jobs).setBatch(batch);
     var response = Futures.await(calls.call(HoldfastGrpc.getEnqueueMethod(), request.build()));
     spec.clearOnSuccess().clearOnEnd().clearKeep().clearStrict(); // The server has them now.

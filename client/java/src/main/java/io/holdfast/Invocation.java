@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
 import java.time.Duration;
@@ -20,7 +21,7 @@ import org.slf4j.MDC;
 final class Invocation {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final Duration DELAY_WITHOUT_STEPS = Duration.ofSeconds(5);
-  private static final ThreadLocal<Binding> RUNNING = new ThreadLocal<>();
+  private static final ThreadLocal<Invocation> RUNNING = new ThreadLocal<>();
 
   /** Why a handler was asked to stop. */
   enum Cancel { TIMEOUT, LEASE_LOST, REQUESTED, STOP }
@@ -56,6 +57,7 @@ final class Invocation {
   private Thread thread;
   private Cancel cancel;
   private TimeoutException timedOut;
+  private String enqueuedOutsideStep; // A queue, or null. Only the handler's thread uses it.
 
   Invocation(Binding binding) {
     this.binding = binding;
@@ -63,7 +65,17 @@ final class Invocation {
 
   /** Returns the binding whose handler this thread is running, or null. */
   static Binding runningHere() {
-    return RUNNING.get();
+    Invocation call = RUNNING.get();
+    return call == null ? null : call.binding;
+  }
+
+  /** Notes jobs that a replay of this thread's handler would add again. */
+  static void noteEnqueue(String queue, List<JobSpec> specs) {
+    Invocation call = RUNNING.get();
+    if (call != null && call.enqueuedOutsideStep == null && !StepRun.isRunningHere()
+        && specs.stream().anyMatch(spec -> spec.getDedupKey().isEmpty())) {
+      call.enqueuedOutsideStep = queue;
+    }
   }
 
   Invocation add(Attempt attempt) {
@@ -89,7 +101,7 @@ final class Invocation {
   /** Runs the handler, catches whatever it throws, and leaves the thread as it was. */
   Result run() {
     Map<String, String> logContext = MDC.getCopyOfContextMap();
-    RUNNING.set(binding);
+    RUNNING.set(this);
     try {
       return runBody();
     } finally {
@@ -168,6 +180,10 @@ final class Invocation {
     }
     if (whole.workflow != null) {
       whole.workflow.close(error == null);
+      if (enqueuedOutsideStep != null && whole.workflow.willReplay()) {
+        whole.warn(WarningKind.ENQUEUE_OUTSIDE_STEP,
+            "Job " + whole.id() + " added a job to " + enqueuedOutsideStep + ".");
+      }
     }
     Cancel reason = bind(null);
     Thread.interrupted();

@@ -12,7 +12,8 @@ import java.util.concurrent.atomic.AtomicReference;
 /**
  * A stored job that waits for the end of your transaction; see {@link Client#enqueuePending}.
  * Thread-safe. The client renews it while this object is reachable, and the job runs 60 s after the
- * last renewal. So a crash after the commit cannot lose it.
+ * last renewal. So a crash after the commit cannot lose it. A job that is still undecided when it
+ * is collected, or when its client closes, causes the warning pending_undecided.
  *
  * <p>Only the first release, cancel or abandon counts, and outages throw nothing. They wait for the
  * cluster for at most 3 s, even after an interrupt. The client then goes on trying for 10 minutes.

@@ -9,18 +9,21 @@ import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.PendingAction;
 import io.holdfast.v1.SettlePendingRequest;
 import io.holdfast.v1.SettlePendingResponse;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,13 +37,16 @@ final class PendingJobs {
   private static final Duration CALL_MAX = Duration.ofSeconds(15);
   private static final Duration GIVE_UP = Duration.ofMinutes(10);
 
+  /** An undecided job. The reference is empty once the caller has dropped the job. */
+  private record Open(String queue, long id, WeakReference<PendingJob> job) {}
+
   /** The releases and cancellations in flight. None of them fails. */
   final Set<CompletableFuture<?>> settling = ConcurrentHashMap.newKeySet();
   volatile Duration renewalInterval = Duration.ofSeconds(10);
 
   private final Calls calls;
   private final BooleanSupplier inTransaction;
-  private final Set<PendingJob> open = Collections.newSetFromMap(new WeakHashMap<>());
+  private final Map<Long, Open> open = new HashMap<>();
   private boolean hasTimer;
 
   PendingJobs(Calls calls, BooleanSupplier inTransaction) {
@@ -73,7 +79,12 @@ final class PendingJobs {
   }
 
   synchronized void forget(PendingJob job) {
-    open.remove(job);
+    open.remove(job.id());
+  }
+
+  /** A closed client can no longer cancel its open jobs. */
+  void close() {
+    giveUp(one -> true, " was still open when its client closed.");
   }
 
   /** Returns a future for each queue. */
@@ -110,7 +121,7 @@ final class PendingJobs {
   private synchronized List<PendingJob> track(String queue, EnqueuePendingResponse response) {
     List<PendingJob> jobs = response.getResultsList().stream().filter(one -> !one.hasError())
         .map(one -> new PendingJob(this, queue, one.getJobId(), response.getToken())).toList();
-    open.addAll(jobs);
+    jobs.forEach(job -> open.put(job.id(), new Open(queue, job.id(), new WeakReference<>(job))));
     if (!hasTimer) {
       hasTimer = true;
       Futures.pause(renewalInterval).thenRun(this::renew);
@@ -118,11 +129,22 @@ final class PendingJobs {
     return jobs;
   }
 
+  private void giveUp(Predicate<Open> isLost, String fact) {
+    List<Open> lost;
+    synchronized (this) {
+      lost = open.values().stream().filter(isLost).toList();
+      lost.forEach(one -> open.remove(one.id));
+    }
+    lost.forEach(one ->
+        calls.warnings.log(WarningKind.PENDING_UNDECIDED, one.queue, "Job " + one.id + fact));
+  }
+
   private void renew() {
+    giveUp(one -> one.job.refersTo(null), " was garbage collected.");
     List<PendingJob> jobs;
     synchronized (this) {
-      jobs = new ArrayList<>(open);
-      hasTimer = !jobs.isEmpty() && !calls.isClosed();
+      jobs = open.values().stream().map(one -> one.job.get()).filter(Objects::nonNull).toList();
+      hasTimer = !open.isEmpty() && !calls.isClosed();
       if (!hasTimer) {
         return;
       }

@@ -46,6 +46,7 @@ final class Producer {
   private final BooleanSupplier inTransaction;
   private final Coalescer<Buffered> messages = new Coalescer<>(Buffered::spec, this::sendInTime);
   private final Set<Answer> unanswered = ConcurrentHashMap.newKeySet();
+  private final IgnoredFailures ignored = new IgnoredFailures();
   private volatile Failure lastFailure;
   private int jobs;
   private long bytes;
@@ -69,6 +70,7 @@ final class Producer {
         calls.warnings.rejectOrLog(WarningKind.ENQUEUE_OUTSIDE_TRANSACTION, queue,
             "A Client adds its jobs at once, unlike Outbox and HoldfastTemplate.enqueue.");
       }
+      Invocation.noteEnqueue(queue, specs);
       while (!rest.isEmpty()) {
         List<Buffered> part = admit(Coalescer.takeMessage(rest, spec -> spec), use, answers);
         part.forEach(one -> answers.add(one.answer));
@@ -77,7 +79,9 @@ final class Producer {
     } catch (HoldfastException unsent) {
       CompletableFuture<Enqueued> failed = CompletableFuture.failedFuture(unsent);
       while (answers.size() < specs.size()) {
-        answers.add(new Answer(failed, failed, use));
+        var answer = new Answer(failed, failed, use);
+        ignored.check(queue, answer, unsent);
+        answers.add(answer);
       }
     }
     return answers;
@@ -89,12 +93,15 @@ final class Producer {
       closed = true;
       notifyAll();
     }
+    ignored.beforeClose(unanswered);
     var futures = Stream.concat(pending.settling.stream(),
         unanswered.stream().flatMap(one -> Stream.of(one.direct, one.forCallbacks)));
     CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
         .exceptionally(callersError -> null)
         .completeOnTimeout(null, calls.timeout.toNanos(), TimeUnit.NANOSECONDS)
         .join();
+    ignored.afterClose();
+    pending.close();
   }
 
   private synchronized List<Buffered> admit(List<JobSpec> specs, Use use, Object caller) {
@@ -137,7 +144,7 @@ final class Producer {
     List<Buffered> late =
         part.stream().takeWhile(one -> one.submitted.plus(calls.timeout).passed()).toList();
     if (!late.isEmpty()) {
-      fail(late, one -> notSent(one.submitted));
+      fail(queue, late, one -> notSent(one.submitted));
     }
     List<Buffered> rest = part.subList(late.size(), part.size());
     return rest.isEmpty() ? CompletableFuture.completedFuture(null) : send(queue, rest);
@@ -148,8 +155,8 @@ final class Producer {
     part.forEach(one -> request.addJobs(one.spec));
     Deadline sent = Deadline.after(Duration.ZERO);
     return calls.callDirectly(HoldfastGrpc.getEnqueueMethod(), request.build())
-        .thenAccept(
-            reply -> answer(part, reply.getResultsList().stream().map(Enqueued::from).toList()))
+        .thenAccept(reply ->
+            answer(queue, part, reply.getResultsList().stream().map(Enqueued::from).toList()))
         .exceptionallyCompose(thrown -> {
           HoldfastException error = HoldfastException.of(thrown);
           int half = error.outcomeKnown() ? splitPoint(part, error) : 0;
@@ -160,7 +167,7 @@ final class Producer {
           if (error.retryable()) {
             lastFailure = new Failure(Deadline.after(Duration.ZERO), error);
           }
-          fail(part, one -> withWait(error, one.submitted.since().minus(sent.since())));
+          fail(queue, part, one -> withWait(error, one.submitted.since().minus(sent.since())));
           return CompletableFuture.completedFuture(null);
         });
   }
@@ -186,11 +193,14 @@ final class Producer {
         "the job waited " + Times.text(waited) + " behind earlier ones, and then ", error);
   }
 
-  private void fail(List<Buffered> part, Function<Buffered, HoldfastException> errors) {
-    answer(part, part.stream().map(errors).map(CompletableFuture::<Enqueued>failedFuture).toList());
+  private void fail(
+      String queue, List<Buffered> part, Function<Buffered, HoldfastException> errors) {
+    answer(queue, part,
+        part.stream().map(errors).map(CompletableFuture::<Enqueued>failedFuture).toList());
   }
 
-  private void answer(List<Buffered> part, List<CompletableFuture<Enqueued>> results) {
+  private void answer(
+      String queue, List<Buffered> part, List<CompletableFuture<Enqueued>> results) {
     Checks.that(results.size() == part.size(), "the server's answer has a wrong number of jobs");
     synchronized (this) {
       jobs -= part.size();
@@ -204,8 +214,12 @@ final class Producer {
     boolean hasCallbacks = part.stream().anyMatch(one -> one.answer.use == Use.CALLBACKS);
     (hasCallbacks ? Futures.CALLBACKS : Futures.DIRECT).execute(() -> {
       for (int i = 0; i < part.size(); i++) {
-        pass(results.get(i), part.get(i).answer.forCallbacks);
-        unanswered.remove(part.get(i).answer);
+        Answer answer = part.get(i).answer;
+        if (results.get(i).isCompletedExceptionally()) {
+          results.get(i).whenComplete((none, error) -> ignored.check(queue, answer, error));
+        }
+        pass(results.get(i), answer.forCallbacks);
+        unanswered.remove(answer);
       }
     });
   }

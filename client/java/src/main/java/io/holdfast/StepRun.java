@@ -34,6 +34,10 @@ final class StepRun<R> {
     this.name = StepNames.check(name);
   }
 
+  static boolean isRunningHere() {
+    return CURRENT.get() != null;
+  }
+
   static void checkOutside(Job<?> job, String method) {
     StepRun<?> step = CURRENT.get();
     if (step != null && step.job == job) {

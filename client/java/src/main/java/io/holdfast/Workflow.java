@@ -188,6 +188,11 @@ final class Workflow {
     return suspended;
   }
 
+  /** A restart suspends the job too, but begins a new round. */
+  synchronized boolean willReplay() {
+    return suspended && !life.isRestarting();
+  }
+
   synchronized boolean isSealed() {
     return suspension != null;
   }

@@ -58,9 +58,10 @@ class ManualTest extends WithWarnings {
     long id = hf.enqueue("welcome", later).id();
     CompletableFuture<Enqueued> sent = hf.enqueueAsync("welcome", new Mail("ben"));
     List<Enqueued> all = hf.enqueueAll("welcome", List.of(later, new Mail("cleo")));
+    long bensId = sent.join().id(); // throws if the enqueue failed
 
     assertEquals(new Enqueued(id, true), all.get(0));
-    assertEquals(new Mail("ben"), hf.getJob(sent.join().id(), Mail.class).data());
+    assertEquals(new Mail("ben"), hf.getJob(bensId, Mail.class).data());
   }
 
   @Test

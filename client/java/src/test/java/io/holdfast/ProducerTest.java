@@ -16,6 +16,8 @@ import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.holdfast.v1.AdminGrpc;
+import io.holdfast.v1.EnqueuePendingRequest;
+import io.holdfast.v1.EnqueuePendingResponse;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.EnqueueResponse;
 import io.holdfast.v1.GetNodeInfoRequest;
@@ -23,12 +25,15 @@ import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobFilter;
 import io.holdfast.v1.ListJobsRequest;
 import io.holdfast.v1.NodeInfo;
+import io.holdfast.v1.SettlePendingRequest;
+import io.holdfast.v1.SettlePendingResponse;
 import io.holdfast.v1.WaitForJobRequest;
 import io.holdfast.v1.WaitForJobResponse;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -43,6 +48,8 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ProducerTest {
   private static final NewJob GROUPED = NewJob.of(1).group("g");
+  private static final Status REJECTED = // With another text, it would count as a proxy's.
+      Status.INVALID_ARGUMENT.withDescription("The request is malformed, says the test.");
 
   private final List<Server> servers = new ArrayList<>();
   private final AtomicInteger added = new AtomicInteger();
@@ -170,6 +177,53 @@ class ProducerTest {
     await(() -> added.get() >= 2);
   }
 
+  @Test
+  void failureIsLoggedOnceIfNothingWaitsForIt() {
+    try (var log = new Log()) {
+      gate = new CompletableFuture<>();
+      lostAnswers.addAll(Collections.nCopies(3, REJECTED));
+      var handled = hf.enqueueAsync("handled", 1).exceptionally(error -> null);
+      var ignored = List.of(hf.enqueueAsync("q", 1), hf.enqueueAsync("q", 2));
+      gate.complete(null);
+      await(() -> handled.isDone() && ignored.stream().allMatch(CompletableFuture::isDone));
+      assertEquals(1, log.with("enqueueAsync").size());
+      assertEquals(1, log.with("enqueueAsync to q failed").size());
+    }
+  }
+
+  @Test
+  void closeDoesNotHideAFailure() {
+    try (var log = new Log()) {
+      gate = new CompletableFuture<>();
+      lostAnswers.add(REJECTED);
+      hf.enqueueAsync("q", 1);
+      openGateBehind(hf::close);
+      await(() -> log.with("enqueueAsync to q failed").size() == 1);
+      hf.enqueueAsync("late", 1);
+      assertEquals(1, log.with("enqueueAsync to late failed").size());
+    }
+  }
+
+  @Test
+  void undecidedPendingJobIsLogged() {
+    hf.producer.pending.renewalInterval = Duration.ofMillis(20);
+    try (var log = new Log()) {
+      hf.enqueuePending("decided", 1).release();
+      hf.enqueuePending("decided", 2).cancel();
+      hf.enqueuePending("decided", 3).abandon();
+      PendingJob kept = hf.enqueuePending("kept", 4);
+      hf.enqueuePending("dropped", 5);
+      await(() -> {
+        System.gc();
+        return !log.with("queue dropped: ").isEmpty();
+      });
+      assertEquals(1, log.with("[pending_undecided]").size());
+      hf.close();
+      assertEquals(1, log.with("queue kept: Job " + kept.id() + " was still open").size());
+      assertEquals(2, log.with("[pending_undecided]").size());
+    }
+  }
+
   private void openGateBehind(Runnable blocking) {
     Thread thread = Futures.daemons("caller").newThread(blocking);
     thread.start();
@@ -193,6 +247,22 @@ class ProducerTest {
       request.getJobsList()
           .forEach(job -> response.addResultsBuilder().setJobId(added.incrementAndGet()));
       reply(answer, response.build(), lostAnswers.poll());
+    }
+
+    @Override
+    public void enqueuePending(
+        EnqueuePendingRequest request, StreamObserver<EnqueuePendingResponse> answer) {
+      var response = EnqueuePendingResponse.newBuilder();
+      response.addResultsBuilder().setJobId(added.incrementAndGet());
+      reply(answer, response.build(), null);
+    }
+
+    @Override
+    public void settlePending(
+        SettlePendingRequest request, StreamObserver<SettlePendingResponse> answer) {
+      var response = SettlePendingResponse.newBuilder();
+      request.getJobsList().forEach(job -> response.addResultsBuilder().setJobId(job.getJobId()));
+      reply(answer, response.build(), null);
     }
 
     @Override

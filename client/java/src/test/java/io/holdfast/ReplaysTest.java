@@ -331,6 +331,50 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
+  void enqueueThatEachReplayRepeatsIsLogged() {
+    try (var log = new Log()) {
+      drain(job -> {
+        hf.enqueue("mail", "twice");
+        job.sleep(DAYS);
+        return "done";
+      });
+      assertEquals("done", result());
+      assertEquals(2, hf.getQueue("mail").getCounts().getReady());
+      assertEquals(1, log.with("[enqueue_outside_step]").size());
+    }
+  }
+
+  @Test
+  void enqueueThatNoReplayRepeatsIsNotLogged() {
+    try (var log = new Log()) {
+      drain(job -> {
+        job.step("mail", Long.class, () -> hf.enqueue("mail", "in a step").id());
+        hf.enqueue("mail", NewJob.of("with a key").dedupKey("k"));
+        upper(job, "a call").result();
+        hf.enqueue("mail", "after the last wait");
+        return "done";
+      });
+      assertEquals("done", result());
+      assertEquals(List.of(), log.with("[enqueue_outside_step]"));
+    }
+  }
+
+  @Test
+  void enqueueBeforeARestartIsNotLogged() {
+    try (var log = new Log()) {
+      drain(job -> {
+        hf.enqueue("mail", job.data());
+        if (job.data().equals("a")) {
+          throw job.restart("b");
+        }
+        return "done";
+      });
+      assertEquals("done", result());
+      assertEquals(List.of(), log.with("[enqueue_outside_step]"));
+    }
+  }
+
+  @Test
   void unreadMessagesAndReplacedAbortsAreLogged() {
     ReturningHandler<String> handler = job -> {
       job.data().chars().forEach(letter -> job.onAbort("upper", "clean " + letter));
