@@ -16,7 +16,7 @@ import type { WorkerOptions } from './worker_options';
  * **Results.** Return an array with one value for each job, in the order of `jobs`. With an array
  * of another length, the results are lost, and the records say so. Other values are ignored.
  * After `return Promise.allSettled(jobs.map(send))`, each job whose promise was rejected fails.
- * That also needs one element for each job.
+ * With an array of another length, they all fail.
  *
  * **Failures.** A job runs alone on its last attempt, and after it was lost with a worker. Other
  * jobs that have failed share calls with each other, which grow from one job while they succeed.

@@ -104,12 +104,13 @@ export class SharedCall implements Running {
 
   /** For the value of `Promise.allSettled`. A program's own results may have that status too. */
   private failRejected(results: unknown[]): void {
-    if (results.length !== this.given.length) return;
-    const areAllSettled = results.every(isSettled);
-    this.given.forEach((job, i) => {
-      const result = results[i];
+    const isCertain = results.some((each) => isSettled(each) && each.status === 'fulfilled');
+    results.forEach((result, i) => {
       if (!isSettled(result) || result.status !== 'rejected') return;
-      if (areAllSettled || isError(result.reason)) job.failure ??= { error: result.reason };
+      if (!isCertain && !isError(result.reason)) return;
+      const job = results.length === this.given.length ? this.given[i] : undefined;
+      if (job === undefined) throw result.reason;
+      job.failure ??= { error: result.reason };
     });
   }
 

@@ -137,9 +137,16 @@ test('after allSettled, the rejected jobs fail', async (t) => {
   assert.deepEqual(await failuresOf('settled', 'delayed'), ['1:1', '3:1']);
 });
 
+test('allSettled of only some jobs fails them all', async (t) => {
+  await hf.enqueueMany('some', range(2));
+  const handler = () => Promise.allSettled([Promise.reject(new Error('no'))]);
+  await start(t, 'some', handler, { maxJobs: 2 }).reaches({ failed: 2 });
+  assert.deepEqual(await failuresOf('some', 'delayed'), ['0:1', '1:1']);
+});
+
 test("a program's own status `rejected` is a result", async (t) => {
   const ids = await hf.enqueueMany('review', range(2), { keepFinished: '1h' });
-  const results = [{ status: 'approved' }, { status: 'rejected', reason: 'spam' }];
+  const results = ['spam', 'scam'].map((reason) => ({ status: 'rejected', reason }));
   start(t, 'review', () => results, { maxJobs: 2 });
   assert.deepEqual(await Promise.all(ids.map((id) => hf.waitForJob(id))), results);
 });
