@@ -8,8 +8,10 @@ from typing import Any
 from unittest import mock
 
 from node_case import NodeTest, main, wait_until
+from warnings_case import Logged
 
 from holdfast_queue import AsyncClient, EnqueueResult, FakeHoldfast, QueueFull, Unavailable
+from holdfast_queue._client._pending import abandon
 
 
 class PendingTest(NodeTest):
@@ -20,6 +22,7 @@ class PendingTest(NodeTest):
         )
         quick.start()
         self.addCleanup(quick.stop)
+        self.logged = Logged(self)
 
     def counts(self) -> tuple[int, int]:
         counts = self.node.client().get_queue(self.queue).counts
@@ -52,6 +55,16 @@ class PendingTest(NodeTest):
         del job
         wait_until(lambda: not self.hf._pending._is_running)
         self.assertEqual(self.counts(), (1, 0))
+        self.assertEqual(self.logged.codes, ["pending_undecided"])
+
+    def test_closing_reports_only_undecided_jobs(self) -> None:
+        self.hf.enqueue_pending(self.queue, 1).release()
+        self.hf.enqueue_pending(self.queue, 2).cancel()
+        abandon(self.hf.enqueue_pending(self.queue, 3))
+        job = self.hf.enqueue_pending(self.queue + ".open", 4)
+        self.hf.close()
+        (line,) = self.logged.lines
+        self.assertRegex(line, f"open: The job is {job.id}. .*pending_undecided")
 
     def test_the_first_decision_outlasts_an_outage(self) -> None:
         kept, undone = (self.hf.enqueue_pending(self.queue, n) for n in range(2))

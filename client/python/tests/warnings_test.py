@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import gc
 import os
 import unittest
 from unittest import mock
@@ -22,6 +23,7 @@ from holdfast_queue import (
     Worker,
 )
 from holdfast_queue._model._warnings import CODES_MAX, Warnings
+from holdfast_queue._transport._receipts import Submitted
 
 TOO_LATE = {"delay": "2h", "ttl": "1h"}
 
@@ -84,6 +86,25 @@ class CallsTest(WarningsTest):
         self.assertEqual((first, error.reason, last), (None, "WARNING_REJECTED", None))
         self.assertEqual((error.outcome_known, error.retryable), (True, False))
         self.assertEqual(self.hf.get_queue(self.queue).counts.total_enqueued, 2)
+
+    @mock.patch.object(Submitted, "_quiet_until", 0)
+    @mock.patch("holdfast_queue._transport._receipts.log")
+    def test_an_error_of_submit_that_nobody_reads_is_logged_once(self, log: mock.Mock) -> None:
+        def lines() -> list[str]:
+            self.hf.flush()
+            gc.collect()
+            return [call.args[0] % call.args[1:] for call in log.error.call_args_list]
+
+        self.hf.update_queue(self.queue, max_jobs=1)
+        self.hf.submit(self.queue, 1)
+        self.hf.submit(self.queue, 2).exception()
+        self.assertRaises(HoldfastError, self.hf.submit(self.queue, 3).result)
+        self.assertRaises(HoldfastError, asyncio.run, AsyncClient(self.hf).enqueue(self.queue, 4))
+        self.assertEqual(lines(), [])
+        for number in range(3):
+            self.hf.submit(self.queue, number)
+        (line,) = wait_until(lines)
+        self.assertRegex(line, f"could not submit a job to {self.queue}.*QUEUE_FULL")
 
     def test_a_rejected_item_fails_its_whole_call(self) -> None:
         with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl") as caught:

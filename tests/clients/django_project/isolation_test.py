@@ -1,12 +1,34 @@
 """No state passes from one task to the next on the same thread or in the same child process."""
 
+import unittest
+from types import SimpleNamespace
+
 from django.db.transaction import TransactionManagementError
+from holdfast_queue.django import _isolation
 from shop import state
 from worker_case import WorkerTest
 
 DEFAULTS = {"queries": 0, "language": "en-us", "zone": "Asia/Tokyo", "urlconf": None,
             "prefix": "/shop/", "autocommit": True, "transaction": None}
 INSERT, COUNT = "INSERT INTO notes VALUES (1)", "SELECT count(*) FROM notes"
+
+
+class MongoClient:
+    """Like PyMongo's, it takes each attribute for the name of a database or a collection."""
+
+    def __getattr__(self, name: str) -> "MongoClient":
+        return self
+
+    def __bool__(self) -> bool:
+        raise NotImplementedError
+
+
+class DriverTest(unittest.TestCase):
+    def test_a_driver_with_every_attribute_is_in_no_transaction(self) -> None:
+        connection = SimpleNamespace(connection=MongoClient(), vendor="mongodb", autocommit=True,
+                                     in_atomic_block=False, settings_dict={"AUTOCOMMIT": True})
+        self.assertFalse(_isolation.is_in_manual_transaction(connection))
+        self.assertFalse(_isolation._is_in_transaction(connection))
 
 
 class IsolationTest(WorkerTest):

@@ -8,7 +8,7 @@ from django.core.management import call_command
 from django.db import connection, transaction
 from django.utils import timezone
 from holdfast_queue import HoldfastError
-from holdfast_queue.django import _receipts
+from holdfast_queue.django import _outbox_lag, _receipts
 from holdfast_queue.django._settings import Settings
 from holdfast_queue.django.models import Receipt
 from shop import tasks
@@ -47,6 +47,26 @@ class OutboxTest(WorkerTest):
 
         self.assertGreater(Receipt.objects.get().expires_at, timezone.now() + timedelta(hours=23))
         self.assertEqual(self.signals_of(undone), [])
+
+    def test_a_worker_warns_of_a_task_that_waits_for_a_relay(self):
+        def execute(sql):
+            with connection.cursor() as cursor:
+                cursor.execute(sql)
+
+        echo = tasks.echo.using(backend="outbox")
+        settings = echo.get_backend().settings
+        execute("DELETE FROM holdfast_outbox")
+        self.addCleanup(execute, "DELETE FROM holdfast_outbox")
+        missing = Settings({"OUTBOX_DATABASE": "default", "OUTBOX_TABLE": "missing"})
+        with self.assertNoLogs("holdfast_queue"):
+            _outbox_lag.check_lag(missing)
+            _outbox_lag.check_lag(settings)
+            echo.enqueue()
+            _outbox_lag.check_lag(settings)
+        execute("UPDATE holdfast_outbox SET created_at = now() - interval '2 minutes'")
+        with self.assertLogs("holdfast_queue") as logs:
+            _outbox_lag.check_lag(settings)
+        self.assertIn("holdfast_relay", logs.output[0])
 
     def test_a_receipt_stays_as_long_as_its_job_or_its_record(self):
         """KEEP_RESULTS is 0, so the queue decides. Receipts used to go when their task ended."""

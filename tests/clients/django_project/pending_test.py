@@ -50,6 +50,8 @@ class PendingCase(unittest.TestCase):
         tasks = {"default": backend(QUEUE_PREFIX=self.prefix, **options)}
         self.enterContext(django.test.override_settings(TASKS=tasks))
         self.hf = echo.get_backend().client
+        # Otherwise the warning about a dropped task could reach the log of a later test.
+        self.addCleanup(self.hf._pending.warn_of_undecided, is_end=True)
 
     def expect(self, state: str, *results: Any) -> None:
         for result in results:

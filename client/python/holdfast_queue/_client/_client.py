@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, cast
 
 from .._job._failures import to_report
 from .._job._follow_ups import FollowUp
-from .._job._handler_watch import note_error, note_wait
+from .._job._handler_watch import note_enqueue, note_error, note_wait
 from .._job._job import Job
 from .._job._job_info import JobInfo
 from .._job._progress import Pacer, Progress, Reported, touch_with_progress
@@ -419,15 +419,23 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         It waits only while 10,000 jobs or 64 MiB are unanswered. When the process exits, it waits
         5 s for the answers; call close() to be sure. Like enqueue_many, it sends jobs in batches.
+
+        The client logs an error that nobody reads from its future, at most one a minute.
         """
         warn_if_atomic(self._warnings, queue)
-        return self._submit(queue, self._spec(data, options, queue), self._limit(timeout))
+        future = self._submit(queue, self._spec(data, options, queue), self._limit(timeout))
+        future.unread_queue = queue
+        return future
 
     def _spec(self, data: Any, options: JobOptions, queue: object = None) -> Any:
-        return _specs.make_spec(codec_for(queue, self.codec), data, options, trace_attributes())
+        spec = _specs.make_spec(codec_for(queue, self.codec), data, options, trace_attributes())
+        note_enqueue(queue, (spec,))
+        return spec
 
     def _specs(self, items: Iterable[Any], options: JobOptions, queue: object = None) -> list[Any]:
-        return _specs.make_specs(codec_for(queue, self.codec), items, options, trace_attributes())
+        specs = _specs.make_specs(codec_for(queue, self.codec), items, options, trace_attributes())
+        note_enqueue(queue, specs)
+        return specs
 
     def _submit(self, queue: Any, spec: Any, timeout: float) -> Submitted:
         self._follow_gevent()
@@ -1326,6 +1334,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         with self._lock:
             if not self._closed or self._holders > 0:
                 return
+        self._pending.warn_of_undecided(is_end=True)
         self._calls.close()
         self._nodes.close()
 
@@ -1338,7 +1347,13 @@ def flush_clients() -> None:
         client._pending.flush(max(deadline - time.monotonic(), 0))
 
 
-atexit.register(flush_clients)
+def _at_exit() -> None:
+    flush_clients()
+    for client in list(_clients):
+        client._pending.warn_of_undecided(is_end=True)
+
+
+atexit.register(_at_exit)
 _clients: weakref.WeakSet[Client] = weakref.WeakSet()
 # Channels of the parent process. To close them here would wait for threads that did not come along.
 _abandoned: list[Any] = []

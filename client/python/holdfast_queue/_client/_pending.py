@@ -40,7 +40,8 @@ class PendingJob:
     """A stored job that no worker gets yet. Client.enqueue_pending returns it. Thread-safe.
 
     The process that added the job renews it for as long as this object exists. The job runs 60 s
-    after the last renewal, so drop the object if you cannot tell whether the commit happened.
+    after the last renewal, so drop the object if you cannot tell whether the commit happened. The
+    client then logs the warning pending_undecided, as it does if it closes before your decision.
 
     Only the first call of release() or cancel() counts. Neither raises a HoldfastError: if the
     cluster does not respond, the client logs that and retries in the background for 10 minutes.
@@ -48,12 +49,12 @@ class PendingJob:
     id: the job's id, which works at once.
     """
 
-    def __init__(self, client: Client, ticket: Ticket) -> None:
+    def __init__(self, client: Client, ticket: Ticket, queue: str) -> None:
         self.id = ticket.job_id
         self._client, self._ticket = client, ticket
         self._decision = _Decision()
         self._result: EnqueueResult | None = None
-        client._pending.renew(ticket, self)
+        client._pending.renew(ticket, self, queue)
 
     def release(self) -> EnqueueResult | None:
         """Lets the job run. Call it after the commit. The job's dedup_key takes effect now.
@@ -83,7 +84,7 @@ def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJ
     (result,) = added.results
     if result.HasField("error"):
         raise from_status(result.error)
-    return PendingJob(client, Ticket(result.job_id, added.token))
+    return PendingJob(client, Ticket(result.job_id, added.token), queue)
 
 
 def settle(action: int, jobs: Iterable[PendingJob]) -> bool:

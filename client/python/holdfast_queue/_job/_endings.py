@@ -100,6 +100,7 @@ class Ending:
         with run.lock:
             if is_suspended:
                 error, request = Suspended(), self._suspension()
+                self._warn_of_enqueue()
             elif error is None and has_messages:
                 request = messages.CompleteRequest()
                 if unread := len(self._unread()):
@@ -114,6 +115,13 @@ class Ending:
         if request is not None:
             run.job._end_with(request)
         return error
+
+    def _warn_of_enqueue(self) -> None:
+        run = self._run
+        queue = "" if run.watch is None else run.watch.loose_enqueue
+        # A restart is no replay: its next run is meant to add another job.
+        if queue and self.restart is None and not run.has_outer_transaction:
+            run.warn("enqueue_outside_step", f"Job {run.job.id} has added a job to {queue}.")
 
     def _must_flush(self, is_suspended: bool, *, has_failed: bool, is_checked: bool) -> bool:
         """The server drops the rows of some stale requests, but a step's error must stay."""

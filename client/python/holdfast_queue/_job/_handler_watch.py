@@ -14,6 +14,7 @@ import os
 import sys
 import threading
 import weakref
+from collections.abc import Iterable
 from types import FrameType
 from typing import Any, Callable
 
@@ -21,6 +22,7 @@ from .._model._errors import HoldfastError
 from .._model._protocol import PACKAGE
 from .._model._warnings import Warnings
 from ._outcomes import Skip
+from ._run import inside_step
 
 _STANDARD_LIBRARY = os.path.dirname(os.path.dirname(asyncio.__file__)) + os.sep
 # Their functions, such as gather and create_task, create tasks for their caller.
@@ -86,6 +88,7 @@ class HandlerWatch:
         self.thread = 0  # on which the handler was called
         self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
+        self.loose_enqueue = ""  # the queue of a job that a replay would add again
         self._has_skipped_branch = False
         self._is_done = False
         self._errors: set[weakref.ref[BaseException]] = set()
@@ -160,6 +163,15 @@ def note_wait(queue: str) -> None:
     """The caller, which may be a handler, waits for an unfinished job of this queue."""
     if (watch := _current.get()) is not None:
         watch.note_wait(queue)
+
+
+def note_enqueue(queue: object, specs: Iterable[Any]) -> None:
+    """The caller, which may be a handler, adds these jobs."""
+    watch = _current.get()
+    if watch is None or watch.loose_enqueue or watch.handler is None or inside_step.get()[0]:
+        return
+    if not all(spec.dedup_key for spec in specs):
+        watch.loose_enqueue = str(queue)
 
 
 def note_error(error: BaseException) -> None:

@@ -64,6 +64,7 @@ class Run:
     changes: rises whenever the position of a wait may have changed.
     receives: how many the handler has begun.
     commits: the steps whose values wait for a transaction, or were dropped by its rollback.
+    has_outer_transaction: a step has waited for one, so its on_commit callbacks run outside it.
     """
 
     def __init__(self, job: Job) -> None:
@@ -74,7 +75,7 @@ class Run:
         self.allows_waits = job._allows_waits
         self.watch = job._watch
         self.signal: Callable[[], BaseException] | None = None
-        self.has_ended = self.is_interrupted = False
+        self.has_ended = self.is_interrupted = self.has_outer_transaction = False
         self.blocked: list[Wait] = []
         self.pending: list[Any] = []
         self.live: dict[Wait, None] = {}

@@ -116,6 +116,7 @@ class StepRunner:
             self._unclear.pop(row.name, None)  # Middleware may have repeated the step.
         else:
             self._unclear[row.name] = row
+        self._run.has_outer_transaction = True
         self._run.commits[row.name] = Commit(transactions.uncommitted, store)
 
     # --- On an event loop.

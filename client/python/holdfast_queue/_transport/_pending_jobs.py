@@ -38,23 +38,38 @@ class PendingJobs:
         self._calls = calls
         self._changed = threading.Condition()
         self._open: weakref.WeakValueDictionary[Ticket, object] = weakref.WeakValueDictionary()
+        # With their queues. A job that is here but not in _open has lost its owner.
+        self._undecided: dict[Ticket, str] = {}
         # By action and job: when to give up.
         self._decided: dict[int, dict[Ticket, float]] = {CANCEL: {}, RELEASE: {}}
         self._is_running = False
 
-    def renew(self, ticket: Ticket, owner: object) -> None:
+    def renew(self, ticket: Ticket, owner: object, queue: str) -> None:
         """Keeps the job pending until it is settled or forgotten, or its owner is collected."""
         with self._changed:
             self._open[ticket] = owner
+            self._undecided[ticket] = queue
             self._wake()
 
     def forget(self, ticket: Ticket) -> None:
         with self._changed:
             self._open.pop(ticket, None)
+            self._undecided.pop(ticket, None)
+
+    def warn_of_undecided(self, *, is_end: bool) -> None:
+        """Reports the jobs whose owners were collected, or at the client's end, all open ones."""
+        with self._changed:
+            tickets = [one for one in self._undecided if is_end or one not in self._open]
+            left = [(one.job_id, self._undecided.pop(one)) for one in tickets]
+        for job_id, queue in left:
+            self._calls.warnings.warn("pending_undecided", queue, f"The job is {job_id}.")
 
     def settle(self, action: int, tickets: list[Ticket]) -> dict[Ticket, EnqueueResult | None]:
         """Maps a job to None if it was not pending. Leaves out those that it will try again."""
         results: dict[Ticket, EnqueueResult | None] = {}
+        with self._changed:
+            for ticket in tickets:
+                self._undecided.pop(ticket, None)
         try:
             for part in _parts(tickets):
                 results.update(self._send(action, part))
@@ -79,7 +94,8 @@ class PendingJobs:
             )
 
     def _has_work(self) -> bool:
-        return bool(self._open or any(self._decided.values())) and not self._calls.closed
+        has_jobs = self._open or self._undecided or any(self._decided.values())
+        return bool(has_jobs) and not self._calls.closed
 
     def _wake(self) -> None:
         if not self._has_work():
@@ -99,6 +115,7 @@ class PendingJobs:
                     self._is_running = False
                     self._changed.notify_all()
                     return
+            self.warn_of_undecided(is_end=False)
             now = time.monotonic()
             if now >= renewed + _RENEW_S and self._repeat(RENEW):
                 renewed = now
@@ -124,6 +141,7 @@ class PendingJobs:
                 for ticket, result in results.items():
                     if action != RENEW or result is None:
                         jobs.pop(ticket, None)
+                        self._undecided.pop(ticket, None)
                 self._changed.notify_all()
         return responses == len(tickets)
 

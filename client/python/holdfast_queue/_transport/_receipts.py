@@ -2,24 +2,63 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
+import logging
 import math
 import threading
+import time
 from concurrent.futures import Future, InvalidStateError
-from typing import Union
+from typing import Any, Union
 
 from .._model._errors import HoldfastError
 from .._model._specs import EnqueueResult
 from ._giving_up import Cause
 
+log = logging.getLogger("holdfast_queue")
+
 Outcome = Union[EnqueueResult, BaseException]
+_QUIET_S = 60  # An outage can fail thousands of jobs at once.
 
 
 class Submitted(Future):  # type: ignore[type-arg]
-    """The future id of a job. duplicate: is set before the id. cause: why it takes so long."""
+    """The future id of a job. duplicate: is set before the id. cause: why it takes so long.
+
+    unread_queue: the job's queue, if the program has this future and has not read an error from it.
+    """
 
     duplicate = False
     cause = Cause()
+    unread_queue: object = None
+    _quiet_until = -math.inf  # for the whole process
+
+    def result(self, timeout: float | None = None) -> Any:
+        try:
+            return Future.result(self, timeout)
+        except BaseException as error:
+            if error is self._exception:
+                self.unread_queue = None
+            del self  # The error's traceback would form a cycle with this future.
+            raise
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = Future.exception(self, timeout)
+        self.unread_queue = None
+        return error
+
+    def __del__(self) -> None:
+        if self.unread_queue is None or self._exception is None:
+            return
+        with contextlib.suppress(Exception):  # The interpreter may be exiting.
+            if (now := time.monotonic()) >= Submitted._quiet_until:
+                Submitted._quiet_until = now + _QUIET_S
+                log.error(
+                    "could not submit a job to %s, and nobody has read the error from its future "
+                    "(further ones are not shown for %d s): %s",
+                    self.unread_queue,
+                    _QUIET_S,
+                    str(self._exception),
+                )
 
     def outcome(self, timeout: float | None = None) -> EnqueueResult:
         if (error := self.exception(timeout)) is None:

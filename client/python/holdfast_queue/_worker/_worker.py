@@ -213,6 +213,7 @@ class Worker:
             self._client._adopt(self)
         self._engines: Engines | None = None
         self._sigterm_s = _SIGTERM_S
+        self._after_start: Callable[[], None] | None = None  # may start threads: the fork is over
         self._pid = os.getpid()
 
     @overload
@@ -411,6 +412,8 @@ class Worker:
         self._engines = Engines(self._client, self.handlers, self.options, loop)
         self._client._workers.add(self)
         self._engines.start()
+        if self._after_start is not None:
+            self._after_start()
         return self._engines
 
     def close(self) -> bool:

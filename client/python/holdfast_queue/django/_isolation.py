@@ -103,7 +103,8 @@ def _leave_atomic_blocks(connection: Any, depth: int) -> bool:
 
 
 def _postgres_status(driver: Any) -> int:
-    return getattr(getattr(driver, "info", None), "transaction_status", _IDLE)
+    status = getattr(getattr(driver, "info", None), "transaction_status", None)
+    return status if isinstance(status, int) else _IDLE  # A MongoClient has every attribute.
 
 
 def has_failed(connection: Any) -> bool:
@@ -118,7 +119,8 @@ def is_in_manual_transaction(connection: Any) -> bool:
         return False
     if connection.vendor == "postgresql":
         return _postgres_status(driver) in (_IN_TRANSACTION, _IN_FAILED_TRANSACTION)
-    return bool(getattr(driver, "in_transaction", not connection.autocommit))
+    state = getattr(driver, "in_transaction", None)  # A MongoClient has every attribute.
+    return bool(state) if isinstance(state, int) else not connection.autocommit
 
 
 def _is_in_transaction(connection: Any) -> bool:

@@ -14,6 +14,7 @@ from typing import Any, Callable
 from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, main, settling_by_calls, wait_until
+from warnings_case import Logged
 
 from holdfast_queue import (
     AsyncClient,
@@ -86,6 +87,47 @@ class FlowCase(unittest.TestCase):
 
     def kinds(self) -> list[str]:
         return [event.kind for event in self.events if event.job and event.job.id == self.root]
+
+
+class EnqueueTest(FlowCase):
+    def check(self, root: Handler, jobs: int, *codes: str) -> None:
+        logged = Logged(self)
+        self.start(root)
+        self.assertIsNone(self.result())
+        self.assertEqual(self.hf.get_queue("mail").counts.ready, jobs)
+        self.assertEqual(logged.codes, list(codes))
+
+    def test_an_enqueue_that_no_replay_repeats_is_quiet(self) -> None:
+        async def root(job: Job) -> None:
+            await job.step("plain", lambda: self.hf.enqueue("mail", 1))
+            await job.step("async", lambda: AsyncClient(self.hf).enqueue_many("mail", [2]))
+            self.hf.enqueue("mail", 3, dedup_key="three")
+            await job.call("part", 0)
+            self.hf.enqueue("mail", 4)
+
+        self.check(root, 4)
+
+    def test_an_enqueue_before_a_restart_is_quiet(self) -> None:
+        def root(job: Job) -> None:
+            self.hf.enqueue("mail", job.data)
+            if job.data == 0:
+                job.restart(1)
+
+        self.check(root, 2)
+
+    def test_an_enqueue_before_a_wait_warns(self) -> None:
+        def root(job: Job) -> None:
+            self.hf.enqueue("mail", 1)
+            job.call("part", 0).result()
+
+        self.check(root, 2, "enqueue_outside_step")
+
+    def test_an_async_enqueue_before_a_wait_warns(self) -> None:
+        async def root(job: Job) -> None:
+            await AsyncClient(self.hf).enqueue_many("mail", [1])
+            await job.call("part", 0)
+
+        self.check(root, 2, "enqueue_outside_step")
 
 
 class ExamplesTest(FlowCase):

@@ -19,6 +19,7 @@ from holdfast_queue._worker._worker import Worker
 from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._isolation import around_middleware
+from holdfast_queue.django._outbox_lag import watch_lag
 from holdfast_queue.django._schedule_sync import ScheduleSync
 from holdfast_queue.django._sqlite import warn_of_locks
 from holdfast_queue.django._worker_imports import load_tasks, note_worker
@@ -114,6 +115,8 @@ class Command(BaseCommand):
         warn_of_locks()
         _close_connections()
         _enable_health_checks()
+        if backend.settings.database:
+            worker._after_start = functools.partial(watch_lag, backend.settings)
         try:
             worker.run()
         except (HoldfastError, RuntimeError) as error:
