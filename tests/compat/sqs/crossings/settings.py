@@ -23,6 +23,7 @@ from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
 TIMEOUT, RETENTION = "VisibilityTimeout", "MessageRetentionPeriod"
+MAY_RESET = {"HOLDFAST_SILENCE_WARNINGS": "omitted_setting_reset"}
 LABEL = f"holdfast:sqs:{TIMEOUT}"
 DAY_S = 24 * HOUR_S
 
@@ -216,15 +217,15 @@ class DeclaredQueues(SettingsCase):
                                  "default-lease": "1m", "labels": {"a": "b"}}})
         self.assertEqual((self.both(name), self.tags(name), self.options(name)["max_jobs"]),
                          (("60s", 60), {"a": "b"}, "9"))
-        self.apply_twice({name: {"sqs": None}})
+        self.apply_twice({name: {"sqs": None}}, **MAY_RESET)
         self.assertEqual(self.options(name), self.options(self.create()))
 
     def test_a_file_without_the_key_keeps_the_timeout_unless_it_has_a_lease(self) -> None:
         name = name_of(self.create(VisibilityTimeout=300))
-        self.apply_twice({name: {"max-jobs": 9}})
+        self.apply_twice({name: {"max-jobs": 9}}, **MAY_RESET)
         self.assertEqual(self.both(name), ("300s", 300))
         for lease, seconds in (("600s", 600), ("60s", 60)):
-            self.apply_twice({name: {"default-lease": lease}})
+            self.apply_twice({name: {"default-lease": lease}}, **MAY_RESET)
             self.assertEqual(self.both(name), (lease, seconds))
         rivals = {name: {"default-lease": "10m", "labels": {LABEL: "60"}}}
         self.assertIn("a visibility timeout of 60 s from its label", self.apply(rivals).stderr)
