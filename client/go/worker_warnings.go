@@ -74,11 +74,13 @@ type handlerPlace struct {
 	flow  *workflow // Nil for a handler of many jobs.
 }
 
-// noteEnqueue remembers that a handler adds jobs which its replay would add again.
+// noteEnqueue remembers that a handler adds jobs which its replay would add again. A dedup key
+// without its own window may end before the replay.
 func noteEnqueue(ctx context.Context, queue string, specs ...*pb.JobSpec) {
 	place, _ := ctx.Value(handlerPlace{}).(handlerPlace)
-	w, lacksKey := place.flow, func(spec *pb.JobSpec) bool { return spec.DedupKey == "" }
-	if w == nil || ctx.Value(insideStep{w}) != nil || !slices.ContainsFunc(specs, lacksKey) {
+	w := place.flow
+	repeats := func(spec *pb.JobSpec) bool { return spec.DedupKey == "" || spec.DedupWindow == nil }
+	if w == nil || ctx.Value(insideStep{w}) != nil || !slices.ContainsFunc(specs, repeats) {
 		return
 	}
 	w.mu.Lock()

@@ -178,7 +178,8 @@ func TestWaitWarnsOnlyIfItsHandlerSharesTheSlots(t *testing.T) {
 func TestEnqueueWarnsOnlyIfAReplayRepeatsIt(t *testing.T) {
 	f := start(t)
 	for how, want := range map[string]int{
-		"one": 1, "many": 1, "key": 0, "step": 0, "step with the handler's context": 0, "no wait": 0,
+		"one": 1, "many": 1, "key": 1,
+		"window": 0, "step": 0, "step with the handler's context": 0, "no wait": 0,
 	} {
 		f, log := f.logged()
 		add := func(ctx context.Context, options ...holdfast.JobOption) (uint64, error) {
@@ -193,6 +194,8 @@ func TestEnqueueWarnsOnlyIfAReplayRepeatsIt(t *testing.T) {
 				must(f.hf.EnqueueMany(ctx, "mail", holdfast.Items(1, 2)))
 			case "key":
 				must(add(ctx, holdfast.DedupKey("key")))
+			case "window":
+				must(add(ctx, holdfast.DedupKey("lasting"), holdfast.DedupWindow(2*time.Hour)))
 			case "no wait":
 				must(add(ctx))
 				return nil

@@ -2,6 +2,7 @@
 // To follow it further would take async hooks, which slow down every promise of the process.
 
 import type { Job } from './job';
+import type { JobSpec } from '../generated/holdfast/v1/job';
 import type { Warn } from '../model/warning_log';
 import { nextTick } from '../model/real_time';
 
@@ -80,7 +81,8 @@ export function markResumed(job?: Job): void {
  * For a job without a dedup key, which a replay of the running handler would add again.
  * @internal
  */
-export function noteEnqueue(queue: string): void {
+export function noteEnqueue(queue: string, spec: JobSpec): void {
+  if (spec.dedupKey && spec.dedupWindow) return; // Any other key may end before the replay.
   const job = starting ?? resumed;
   if (job !== undefined && !job.durable?.control.steps.isInside) job.enqueuedTo = queue;
 }

@@ -456,11 +456,14 @@ test('the row cache is bounded, and notices another history', () => {
 
 const nap = (job) => job.sleep('1h');
 const first = (job) => job.step('first', () => 1);
+const briefKey = { dedupKey: 'one', dedupScope: 'done' };
+const lastingKey = { dedupKey: 'one', dedupWindow: '1d' };
 for (const [name, warns, handler] of [
   ['at the start', true, async (job, add) => (await add(), nap(job))],
   ['after a step', true, async (job, add) => (await first(job), await add(), nap(job))],
   ['in a step', false, async (job, add) => (await job.step('add', add), nap(job))],
-  ['with a key', false, async (job, add) => (await add({ dedupKey: 'one' }), nap(job))],
+  ['with a brief key', true, async (job, add) => (await add(briefKey), nap(job))],
+  ['with a lasting key', false, async (job, add) => (await add(lastingKey), nap(job))],
   ['after the last wait', false, async (job, add) => (await nap(job), add())],
   ['before a restart', false, async (job, add) => job.data || (await add(), job.restart(1))],
 ]) {

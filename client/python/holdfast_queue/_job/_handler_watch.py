@@ -170,7 +170,8 @@ def note_enqueue(queue: object, specs: Iterable[Any]) -> None:
     watch = _current.get()
     if watch is None or watch.loose_enqueue or watch.handler is None or inside_step.get()[0]:
         return
-    if not all(spec.dedup_key for spec in specs):
+    # A key without its own window may end before the replay.
+    if not all(spec.dedup_key and spec.HasField("dedup_window") for spec in specs):
         watch.loose_enqueue = str(queue)
 
 

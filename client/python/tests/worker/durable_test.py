@@ -101,7 +101,7 @@ class EnqueueTest(FlowCase):
         async def root(job: Job) -> None:
             await job.step("plain", lambda: self.hf.enqueue("mail", 1))
             await job.step("async", lambda: AsyncClient(self.hf).enqueue_many("mail", [2]))
-            self.hf.enqueue("mail", 3, dedup_key="three")
+            self.hf.enqueue("mail", 3, dedup_key="three", dedup_window="1d")
             await job.call("part", 0)
             self.hf.enqueue("mail", 4)
 
@@ -121,6 +121,13 @@ class EnqueueTest(FlowCase):
             job.call("part", 0).result()
 
         self.check(root, 2, "enqueue_outside_step")
+
+    def test_a_key_that_may_end_before_the_replay_warns(self) -> None:
+        def root(job: Job) -> None:
+            self.hf.enqueue("mail", 1, dedup_key="one")
+            job.call("part", 0).result()
+
+        self.check(root, 1, "enqueue_outside_step")
 
     def test_an_async_enqueue_before_a_wait_warns(self) -> None:
         async def root(job: Job) -> None:

@@ -19,7 +19,7 @@ import { KEEP_MS } from './history';
 
 function prepare(client: Caller, queue: string, item: unknown, shared: EnqueueOptions): Prepared {
   const { spec, timeout } = encodeItem(queue, item, shared, client);
-  if (!spec.dedupKey) noteEnqueue(queue);
+  noteEnqueue(queue, spec);
   return { spec, timeoutMs: optional(toMs, timeout, 'timeout') ?? client.timeoutMs };
 }
 
@@ -83,7 +83,7 @@ export async function enqueueAndWait<R>(
   const name = toText(queue, 'queue');
   const { spec, timeout } = encodeItem(name, data, set, client);
   checkWait(name, client.warningLog.log);
-  if (!spec.dedupKey) noteEnqueue(name);
+  noteEnqueue(name, spec);
   const waitMs = optional(toMs, timeout, 'timeout');
   const keepMs = Math.max(KEEP_MS, Math.min(waitMs ?? 0, KEEP_MS_MAX));
   spec.keepFinished = toDuration(Math.max(keepMs, fromDuration(spec.keepFinished)));

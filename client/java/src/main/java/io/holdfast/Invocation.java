@@ -69,11 +69,14 @@ final class Invocation {
     return call == null ? null : call.binding;
   }
 
-  /** Notes jobs that a replay of this thread's handler would add again. */
+  /**
+   * Notes jobs that a replay of this thread's handler would add again. A dedup key without its own
+   * window may end before the replay.
+   */
   static void noteEnqueue(String queue, List<JobSpec> specs) {
     Invocation call = RUNNING.get();
     if (call != null && call.enqueuedOutsideStep == null && !StepRun.isRunningHere()
-        && specs.stream().anyMatch(spec -> spec.getDedupKey().isEmpty())) {
+        && specs.stream().anyMatch(one -> one.getDedupKey().isEmpty() || !one.hasDedupWindow())) {
       call.enqueuedOutsideStep = queue;
     }
   }

@@ -334,7 +334,7 @@ class ReplaysTest extends WithWorkflow {
   void enqueueThatEachReplayRepeatsIsLogged() {
     try (var log = new Log()) {
       drain(job -> {
-        hf.enqueue("mail", "twice");
+        hf.enqueue("mail", NewJob.of("twice").dedupKey("ends during the sleep"));
         job.sleep(DAYS);
         return "done";
       });
@@ -349,7 +349,7 @@ class ReplaysTest extends WithWorkflow {
     try (var log = new Log()) {
       drain(job -> {
         job.step("mail", Long.class, () -> hf.enqueue("mail", "in a step").id());
-        hf.enqueue("mail", NewJob.of("with a key").dedupKey("k"));
+        hf.enqueue("mail", NewJob.of("with a key").dedupKey("k").dedupWindow(DAYS));
         upper(job, "a call").result();
         hf.enqueue("mail", "after the last wait");
         return "done";
