@@ -50,7 +50,8 @@ class SpeedTest(unittest.TestCase):
         least = min(float(cell) for cells in ratios(self.manual, "library").values()
                     for load, cell in cells.items() if "64" in load)
         [shown] = re.findall(r"at least ([\d.]+) times", self.readme)
-        self.assertEqual(float(shown), least)
+        # The tables round to the nearest figure, but "at least" rounds down.
+        self.assertIn(round(least - float(shown), 2), (0, 0.1))
 
     def test_the_pause_of_a_failover_is_the_measured_one(self) -> None:
         [pause] = re.findall(r"pauses for ([\d.]+ s)", read("README.md"))
