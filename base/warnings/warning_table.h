@@ -236,9 +236,9 @@ inline constexpr WarningKind kWarnWorkLeftRunning = {
     " as done, even if that work fails. Wait for the work in the handler."};
 inline constexpr WarningKind kWarnErrorSwallowed = {
     "error_swallowed", "0.4.0", false, false,
-    "Middleware caught a handler's error and did not pass it on, so the job counts as"
-    " done and will not be retried. Raise or return the error again. To end the job "
-    "on purpose, skip it."};
+    "A handler dropped a verdict that it had created, or middleware caught a "
+    "handler's error. The job counts as done and will not be retried. Raise or return"
+    " the verdict or error. To end the job on purpose, skip it."};
 inline constexpr WarningKind kWarnWaitForOwnWorker = {
     "wait_for_own_worker", "0.4.0", false, false,
     "A handler waits for a job in a queue of the same worker. If all handlers do "

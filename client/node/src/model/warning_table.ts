@@ -331,9 +331,9 @@ export const WARNING_KINDS = {
   error_swallowed: {
     fromServer: false,
     rejectable: false,
-    text: "Middleware caught a handler's error and did not pass it on, so the job counts as" +
-      " done and will not be retried. Raise or return the error again. To end the job " +
-      "on purpose, skip it.",
+    text: "A handler dropped a verdict that it had created, or middleware caught a " +
+      "handler's error. The job counts as done and will not be retried. Raise or return" +
+      " the verdict or error. To end the job on purpose, skip it.",
   },
   wait_for_own_worker: {
     fromServer: false,

@@ -238,9 +238,9 @@ WARNING_KINDS = {
         " as done, even if that work fails. Wait for the work in the handler."),
     "error_swallowed": WarningKind(
         False, False,
-        "Middleware caught a handler's error and did not pass it on, so the job counts as"
-        " done and will not be retried. Raise or return the error again. To end the job "
-        "on purpose, skip it."),
+        "A handler dropped a verdict that it had created, or middleware caught a "
+        "handler's error. The job counts as done and will not be retried. Raise or return"
+        " the verdict or error. To end the job on purpose, skip it."),
     "wait_for_own_worker": WarningKind(
         False, False,
         "A handler waits for a job in a queue of the same worker. If all handlers do "

@@ -180,9 +180,9 @@ enum WarningKind {
       "A handler ended while work that it had started was still running. The job counts"
           + " as done, even if that work fails. Wait for the work in the handler."),
   ERROR_SWALLOWED("error_swallowed", false, false,
-      "Middleware caught a handler's error and did not pass it on, so the job counts as"
-          + " done and will not be retried. Raise or return the error again. To end the job "
-          + "on purpose, skip it."),
+      "A handler dropped a verdict that it had created, or middleware caught a "
+          + "handler's error. The job counts as done and will not be retried. Raise or return"
+          + " the verdict or error. To end the job on purpose, skip it."),
   WAIT_FOR_OWN_WORKER("wait_for_own_worker", false, false,
       "A handler waits for a job in a queue of the same worker. If all handlers do "
           + "that, none is free to run those jobs. Call the job as a child, or give its queue"
