@@ -14,7 +14,10 @@ const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
 const TESTS = ['rules', 'worker/worker', 'transport/moves', 'transport/secure'].map(
   (name) => `test/${name}_test.mjs`,
 );
-const { dependencies } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
+const manifest = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
+const { dependencies } = manifest;
+// The test of TLS passes credentials from this package, as older programs do.
+const devDependencies = { '@grpc/grpc-js': manifest.devDependencies['@grpc/grpc-js'] };
 const oldest = Object.entries(dependencies).map(([name, range]) => [name, range.replace('^', '')]);
 const files = process.argv.length > 2 ? process.argv.slice(2) : TESTS;
 
@@ -24,7 +27,8 @@ for (const versions of [Object.fromEntries(oldest), dependencies]) {
   try {
     for (const part of ['dist', 'test'])
       cpSync(join(PACKAGE, part), join(cwd, part), { recursive: true });
-    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ dependencies: versions }));
+    const project = { dependencies: versions, devDependencies };
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify(project));
     run('npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund');
     run('npm', 'ls');
     run(process.execPath, '--test', ...files);
