@@ -4,14 +4,18 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/holdfast/peer/v1/peer.pb.h"
 #include "replication/transport/address_book.h"
+#include "replication/transport/greeting.h"
 #include "replication/transport/testing/held_resolver.h"
+#include "replication/transport/testing/raw_peer.h"
 #include "replication/transport/testing/test_node.h"
 
 namespace holdfast {
@@ -105,6 +109,40 @@ TEST_F(NamesTest, ABrokenConnectionIsMendedWithoutNameServers) {
   ASSERT_TRUE(a_->AwaitChange(b_->id(), PeerChange::Kind::kDown));
   b_->transport()->SetPeers({{a_->id(), a_->place()}});
   EXPECT_TRUE(a_->AwaitUp(b_->id(), 2));
+}
+
+// A link that was still dialing when its peer came back used to wait for its whole backoff.
+TEST(DialBack, APeerThatStartsDuringADialSkipsOneBackoff) {
+  auto owned = std::make_unique<HeldResolver>();
+  HeldResolver* const resolver = owned.get();
+  AddressBook book(std::move(owned), AddressBook::Options());
+  TransportOptions options = TestOptions(1);
+  options.names = &book;
+  options.backoff_min_micros = options.backoff_max_micros = 3600'000'000;
+  TestNode node(options);
+  PeerIdentity other = TestOptions(2).self;
+  other.address = "b.example:7400";
+  node.transport()->SetPeers({{other.node, {other.address, other.replica}}});
+
+  RawPeer stream(node.address(), StreamKind::kControl);
+  peer::v1::PeerFrame hello;
+  *hello.mutable_hello() = MakeHello(other, node.id(), 1);
+  std::string welcome;
+  ASSERT_TRUE(stream.WriteFrame(hello));
+  ASSERT_TRUE(stream.Read(&welcome));
+
+  // Fails the dials, and waits for the timers that are due by then.
+  const auto fail_dials = [&] {
+    resolver->Answer(absl::UnavailableError("no such name"));
+    absl::Notification later;
+    ThreadExecutor* const loop = node.loop(0);
+    loop->Post([&later, loop] { loop->RunAt(loop->MonotonicMicros(), [&] { later.Notify(); }); });
+    later.WaitForNotification();
+  };
+  fail_dials();
+  ASSERT_EQ(resolver->pending(), 1u) << "it dials again at once";
+  fail_dials();
+  EXPECT_EQ(resolver->pending(), 0u) << "the next failure has its backoff";
 }
 
 }  // namespace

@@ -73,6 +73,7 @@ void OutboundLink::DialLocked() {
   phase_ = Phase::kResolving;
   dial_ = DialNumber(environment_.dials->fetch_add(1) + 1);
   wanted_ = false;
+  hurried_ = false;
   ++attempts_;
   if (names == nullptr) return GreetLocked(place_.address);
   const std::optional<std::string> target = names->Find(
@@ -172,7 +173,8 @@ void OutboundLink::Break(DialNumber dial, const std::string& why, Fault fault,
     old = EndLocked(&end);
     phase_ = Phase::kWaiting;
     wait = ++waits_;
-    backoff = BackoffLocked();
+    // Also without a backoff, the timer dials: this dial must be closed and reported first.
+    backoff = hurried_ && !end.was_up ? 0 : BackoffLocked();
   }
   // Also when another node was there: the name may lead elsewhere by now.
   if (names != nullptr && end.was_up) names->Broke(address);
@@ -191,6 +193,7 @@ void OutboundLink::OnBackoffOver(uint64_t wait) {
 
 void OutboundLink::Hurry() {
   absl::MutexLock lock(&mutex_);
+  hurried_ = true;
   EndWaitLocked();
 }
 

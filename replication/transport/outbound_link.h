@@ -97,7 +97,8 @@ class OutboundLink final : public ClientStream::Listener,
 
   // Goes to `place` from now on: hangs up and, if always up or wanted, dials at once.
   void Connect(const PeerPlace& place);
-  // The other node is there: what waits to dial again does it now.
+  // The other node is there, so a backoff ends now. A dial in progress may have come too early: if
+  // it fails, the next one has no backoff. Each call skips at most one backoff.
   void Hurry();
   // Ends the present dial, if it is up, and plans the next.
   void HangUp(const std::string& why);
@@ -171,6 +172,7 @@ class OutboundLink final : public ClientStream::Listener,
   std::shared_ptr<Incoming> incoming_ ABSL_GUARDED_BY(mutex_);
   bool wanted_ ABSL_GUARDED_BY(mutex_) = false;       // kOnDemand: something is to be sent
   bool room_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // a record was not taken
+  bool hurried_ ABSL_GUARDED_BY(mutex_) = false;      // since the latest dial began
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool lingers_ ABSL_GUARDED_BY(mutex_) = false;   // the queue waits for a timer
   uint32_t attempts_ ABSL_GUARDED_BY(mutex_) = 0;  // since it was last up

@@ -290,19 +290,14 @@ TEST_F(TwoNodes, ASnapshotStreamThatBreaksIsTold) {
 TEST(PeerTransport, ANodeThatStartsIsDialedBackAtOnce) {
   TransportOptions options = TestOptions(1);
   options.backoff_min_micros = options.backoff_max_micros = 3600'000'000;
-  // A peer has several links, and only the first refusal is reported. A link whose refusal is still
-  // on its way is not hurried, and waits for its backoff. That is rare, so try again.
-  bool is_up = false;
-  for (int tries = 0; tries < 3 && !is_up; ++tries) {
-    TestNode patient(options);
-    TestNode late(TestOptions(2));
-    patient.transport()->SetPeers({{late.id(), late.place()}});
-    ASSERT_TRUE(patient.AwaitChange(late.id(), PeerChange::Kind::kRefused)) << "it knows nobody";
-    late.transport()->SetPeers({{patient.id(), patient.place()}});
-    ASSERT_TRUE(late.AwaitUp(patient.id()));
-    is_up = patient.AwaitUp(late.id());
-  }
-  EXPECT_TRUE(is_up);
+  TestNode patient(options);
+  TestNode late(TestOptions(2));
+  patient.transport()->SetPeers({{late.id(), late.place()}});
+  // Only the first link's rejection is reported. Those of the others may still be in flight.
+  ASSERT_TRUE(patient.AwaitChange(late.id(), PeerChange::Kind::kRefused)) << "it knows nobody yet";
+  late.transport()->SetPeers({{patient.id(), patient.place()}});
+  EXPECT_TRUE(late.AwaitUp(patient.id()));
+  EXPECT_TRUE(patient.AwaitUp(late.id()));
 }
 
 TEST(PeerTransport, ThreeNodesReachOneAnother) {
