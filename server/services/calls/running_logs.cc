@@ -8,8 +8,8 @@ namespace holdfast {
 namespace {
 
 size_t BytesOfLog(const RunningLogs::Log& log) {
-  constexpr size_t kIndexBytes = 192;
-  return log.text.size() + kIndexBytes;
+  constexpr size_t kIndexBytes = 512;
+  return log.text.size() + 3 * log.queue.size() + kIndexBytes;
 }
 
 // Begins between two characters.
@@ -21,17 +21,30 @@ std::string_view EndOfLog(std::string_view text) {
 
 }  // namespace
 
-ExecuteDone RunningLogs::Watch(const v1::TouchRequest& request, ExecuteDone done) {
+ExecuteDone RunningLogs::Watch(Engine* engine, const v1::TouchRequest& request, MonotonicTime now,
+                               ExecuteDone done) {
   const v1::Lease& lease = request.leases(0);
   Log log = {JobId(lease.job_id()), LeaseToken(lease.token()), std::string(EndOfLog(request.log())),
-             MonotonicTime::Now()};
-  return [this, log = std::move(log), done = std::move(done)](ExecuteResult result) mutable {
-    if (result.status.ok() && result.outcome.items.size() == 1 &&
-        result.outcome.items.front().code == OutcomeCode::kOk) {
-      Keep(std::move(log));
-    }
-    std::move(done)(std::move(result));
-  };
+             now};
+  return
+      [this, engine, log = std::move(log), done = std::move(done)](ExecuteResult result) mutable {
+        if (!result.status.ok() || result.outcome.items.size() != 1 ||
+            result.outcome.items.front().code != OutcomeCode::kOk) {
+          return std::move(done)(std::move(result));
+        }
+        log.queue = Find(log.job, log.token).value_or(Log()).queue;
+        if (!log.queue.empty()) {
+          Keep(std::move(log));
+          return std::move(done)(std::move(result));
+        }
+        const JobQuery query = {.job = log.job, .stale = true, .with_payload = false};
+        engine->Ask(query, [this, log = std::move(log), done = std::move(done),
+                            result = std::move(result)](const JobResult& found) mutable {
+          if (!found.jobs.empty()) log.queue = found.jobs.front().queue;
+          Keep(std::move(log));
+          std::move(done)(std::move(result));
+        });
+      };
 }
 
 std::optional<RunningLogs::Log> RunningLogs::Find(JobId job, LeaseToken token) const {
@@ -44,16 +57,40 @@ std::optional<RunningLogs::Log> RunningLogs::Find(JobId job, LeaseToken token) c
 void RunningLogs::Keep(Log log) {
   absl::MutexLock lock(&mutex_);
   const JobId job = log.job;
+  const MonotonicTime now = log.time;
+  // A later log may have overtaken this one during the read of its queue.
+  const auto kept = by_job_.find(job);
+  if (kept != by_job_.end() && now < kept->second->time) return;
   Drop(job);
+  Share& share = shares_[log.queue];
+  queues_by_bytes_.erase({share.bytes, log.queue});
+  share.bytes += BytesOfLog(log);
+  share.jobs.emplace(now, job);
+  queues_by_bytes_.emplace(share.bytes, log.queue);
   bytes_ += BytesOfLog(log);
   by_job_[job] = logs_.insert(logs_.end(), std::move(log));
-  while (bytes_ > kTotalBytesMax) Drop(logs_.front().job);
+  while (bytes_ > kTotalBytesMax) Drop(NextToDrop(now));
+}
+
+JobId RunningLogs::NextToDrop(MonotonicTime now) const {
+  if (now - logs_.front().time > kProtectedFor) return logs_.front().job;
+  return shares_.at(queues_by_bytes_.rbegin()->second).jobs.begin()->second;
 }
 
 void RunningLogs::Drop(JobId job) {
   const auto found = by_job_.find(job);
   if (found == by_job_.end()) return;
-  bytes_ -= BytesOfLog(*found->second);
+  const Log& log = *found->second;
+  Share& share = shares_.at(log.queue);
+  queues_by_bytes_.erase({share.bytes, log.queue});
+  share.bytes -= BytesOfLog(log);
+  share.jobs.erase({log.time, job});
+  if (share.jobs.empty()) {
+    shares_.erase(log.queue);
+  } else {
+    queues_by_bytes_.emplace(share.bytes, log.queue);
+  }
+  bytes_ -= BytesOfLog(log);
   logs_.erase(found->second);
   by_job_.erase(found);
 }

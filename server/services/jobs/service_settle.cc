@@ -105,7 +105,8 @@ void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
     call->Finish(grpc::Status::OK);
   };
   if (!request->log().empty() && environment_.workers != nullptr) {
-    done = environment_.workers->logs().Watch(*request, std::move(done));
+    done = environment_.workers->logs().Watch(environment_.engine, *request, MonotonicTime::Now(),
+                                              std::move(done));
   }
   EngineOf(call)->Execute(command, std::move(done), ClientOf(call));
 }

@@ -299,7 +299,8 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
   };
   if (settlement.has_touch_jobs() && !settlement.touch_jobs().log().empty() &&
       environment_.workers != nullptr) {
-    done = environment_.workers->logs().Watch(settlement.touch_jobs(), std::move(done));
+    done = environment_.workers->logs().Watch(environment_.engine, settlement.touch_jobs(),
+                                              MonotonicTime::Now(), std::move(done));
   }
   environment_.engine->Execute(command, std::move(done), ClientOf(call_));
 }
