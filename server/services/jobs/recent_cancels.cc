@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "base/warnings/warning_table.h"
+#include "server/services/calls/inspector.h"
 
 namespace holdfast {
 
@@ -38,7 +39,9 @@ std::optional<CallWarnings> RecentCancels::WarningsOf(const Outcome& enqueued,
     if (!item.deduplicated) continue;
     const uint64_t id = item.job.value();
     const bool was_cancelled = jobs_[id % kSlots] == id;
-    if (!was_cancelled && (item.state_known || id >= removed_end)) continue;
+    const bool may_be_removed = (!item.state_known && id < removed_end) ||
+                                (inspector_ != nullptr && inspector_->WasDeletedByTask(item.job));
+    if (!was_cancelled && !may_be_removed) continue;
     CallWarnings warnings;
     warnings.Add(was_cancelled ? kWarnDuplicateOfCancelledJob : kWarnDuplicateOfRemovedJob, queue);
     return warnings;

@@ -20,8 +20,13 @@
 
 namespace holdfast {
 
+class Inspector;
+
 class RecentCancels {
  public:
+  // `inspector` knows the jobs that bulk tasks have deleted. It may be nullptr.
+  explicit RecentCancels(const Inspector* inspector) : inspector_(inspector) {}
+
   // `outcome`: of a delete by id.
   void Note(const Outcome& outcome) {
     for (const ItemOutcome& item : outcome.items) {
@@ -51,6 +56,7 @@ class RecentCancels {
   static constexpr size_t kSlots = 4093;
   static constexpr size_t kRemovalSlots = 251;
 
+  const Inspector* const inspector_;
   std::array<std::atomic<uint64_t>, kSlots> jobs_ = {};
   std::atomic<bool> has_removals_ = false;
   std::array<Removal, kRemovalSlots> removals_;

@@ -14,7 +14,8 @@ namespace holdfast {
 HoldfastService::HoldfastService(const CallEnvironment& environment)
     : Service("holdfast.v1.Holdfast", rpc::Audience::kClients),
       environment_(environment),
-      follow_ups_(std::make_shared<FollowUpWarnings>(environment.engine)) {
+      follow_ups_(std::make_shared<FollowUpWarnings>(environment.engine)),
+      cancels_(environment.inspector) {
   methods::ForEachJobHandler<HoldfastService>(
       [this](std::string_view name, auto handler) { Serve(name, handler); });
   ServeStream("EnqueueStream",

@@ -173,6 +173,8 @@ class ManageService final : public rpc::Service, public Inspector {
     });
   }
 
+  bool WasDeletedByTask(JobId job) const override { return runner_.HasDeleted(job); }
+
  private:
   using Result = std::optional<Failure>;
   using Task = manage::v1::Task;

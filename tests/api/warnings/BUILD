@@ -19,6 +19,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "kicks_test",
     "protocols_test",
     "queues_test",
+    "removals_test",
     "schedules_test",
     "subscribers_test",
     "topics_test",

@@ -161,6 +161,9 @@ void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const 
   if (auto failure = WholeFailure(result, ids.size())) batch->failure = std::move(failure);
   for (const ItemOutcome& item : result.outcome.items) {
     ++(item.code == OutcomeCode::kOk ? batch->changed : batch->skipped);
+    if (item.code == OutcomeCode::kOk && task.spec().action() == manage::v1::TASK_ACTION_DELETE) {
+      batch->deleted.push_back(item.job);
+    }
   }
 }
 
