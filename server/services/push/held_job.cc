@@ -440,6 +440,7 @@ size_t HeldJob::EntryLogged(const PushMoment& at) {
   for (const size_t place : entry.copies) {
     SetErrand(place, Errand::kNone);
     NoteCopy(CaseAt(at), &statuses_.subscribers[place]);
+    if (!HasGroup(job_)) route_->lines[place]->has_ungrouped_copy = true;
     ++requests_;
   }
   logged_changes_ = entry.changes;

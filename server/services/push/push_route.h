@@ -77,6 +77,8 @@ struct PushLine {
   uint32_t displaced = 0;                // so many of the last of those must leave
   uint32_t copies = 0;                   // that are not logged yet
   BoardRowId row;
+  bool has_ungrouped_copy = false;  // one was logged since the last pump
+  int64_t order_check_micros = 0;   // the queue's options are not read again before this
 };
 
 struct PushRoute {

@@ -15,6 +15,7 @@
 #include "queue/group_queries.h"
 #include "queue/history_queries.h"
 #include "queue/machine.h"
+#include "queue/model/command_warning.h"
 #include "queue/model/ended_lease.h"
 #include "queue/model/feature_level.h"
 #include "queue/model/group_rules.h"
@@ -24,6 +25,7 @@
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/unmatched_label.h"
 #include "server/engine/shard/offer.h"
+#include "server/engine/warning_log.h"
 #include "server/services/push/answer_secrets.h"
 #include "server/services/push/subscriber_label.h"
 
@@ -36,6 +38,7 @@ constexpr int64_t kBackedUpMicrosMax = 1'000'000;
 constexpr uint32_t kReadyJobsCompared = 8;
 constexpr size_t kResumeWatchersMax = 32;
 constexpr int64_t kTurnCheckMicros = 20'000;
+constexpr int64_t kCopyOrderCheckMicros = 10'000'000;
 constexpr int64_t kTakeOverMicrosMax = 10'000'000;
 // After it has retired, or after its last answer: how long it repeats commands that fail.
 constexpr int64_t kRetiredPatienceMicros = 5'000'000;
@@ -63,6 +66,25 @@ std::optional<int64_t> MeanRunMicrosOf(const JobTimes* times) {
   const uint64_t jobs = std::accumulate(counts.begin(), counts.end(), uint64_t{0});
   if (jobs == 0) return std::nullopt;
   return static_cast<int64_t>(times->run.sum_micros / static_cast<double>(jobs));
+}
+
+// Warns of copies without a group in an ordered queue. No call waits for a copy, so only the log
+// and the metric show it.
+void WarnOfUngroupedCopies(const PushRoute& route, int64_t now_micros, Engine* engine) {
+  for (size_t place = 0; place < route.lines.size(); ++place) {
+    PushLine& line = *route.lines[place];
+    if (!std::exchange(line.has_ungrouped_copy, false) || now_micros < line.order_check_micros) {
+      continue;
+    }
+    line.order_check_micros = now_micros + kCopyOrderCheckMicros;
+    // Stale, because the queue's shard may have no quorum.
+    engine->Ask(QueueQuery{.queue = route.settings->subscribers[place].queue, .stale = true},
+                [](const QueueResult& found) {
+                  if (found.queues.empty() || !IsOrdered(found.queues.front().options)) return;
+                  NoteWarning(WarningKindOf(WarningCause::kJobWithoutGroup),
+                              found.queues.front().name);
+                });
+  }
 }
 
 }  // namespace
@@ -272,6 +294,7 @@ void QueuePusher::Pump() {
   PassTurns(at);
   for (size_t place = 0; place < route_->lines.size(); ++place) Dispatch(place, at);
   Reserve(at);
+  WarnOfUngroupedCopies(*route_, at.micros, parts_.engine);
   const bool has_work = jobs_.load().jobs > 0 || !calls_.idle() ||
                         (intake_.has_returns() && at.micros < jobs_.patience_end());
   if (!is_retired_ || has_work) return SetTimer(at);

@@ -5,7 +5,7 @@ import shlex
 import unittest
 from typing import Any
 
-from tests.api.warnings.warning_case import WarningCase
+from tests.api.warnings.warning_case import ORDERED, WarningCase
 from tests.harness.process import temporary_folder
 
 LABEL = "holdfast:push:unmatched"
@@ -119,6 +119,20 @@ class TopicsTest(WarningCase):
         self.use_token("work:q")
         self.node.client_env["HOLDFAST_TOKEN"] = self.headers["Authorization"].split()[1]
         self.assertIn("[worker_on_topic]", self.node.text("work q --warnings error -- true", 1))
+
+    def test_ordered_subscriber_gets_a_copy_without_a_group(self) -> None:
+        series = 'holdfast_warnings_total{code="job_without_group"}'
+        self.set_queue("audit", **ORDERED)
+        for subscriber in (AUDIT, {"queue": "plain"}):
+            self.quiet("Push/PutSubscriber", queue="q", subscriber=subscriber)
+        self.enqueue()
+        self.enqueue(attributes={"type": "invoice"}, group="a")
+        self.await_jobs("plain", ready=2)
+        self.await_jobs("audit", ready=1)
+        self.await_jobs("q")
+        self.assertFalse(self.node.metrics().get(series))
+        self.enqueue(attributes={"type": "invoice"})
+        self.node.await_metric(series, 1)
 
     def test_revocation_lists_the_subscribers_of_that_token(self) -> None:
         self.quiet("Push/PutSubscriber", queue="q", subscriber={"queue": "theirs"})
