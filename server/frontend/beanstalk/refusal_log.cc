@@ -42,6 +42,12 @@ void RefusalLog::Stalled(std::string_view why, const std::string& peer) {
   spdlog::warn("closed a connection from {} to {}: {}{}", peer, address_, why, Others(events));
 }
 
+void RefusalLog::Failed(std::string_view why, const std::string& peer) {
+  const uint64_t events = failed_.Count();
+  if (events == 0) return;
+  spdlog::warn("sent INTERNAL_ERROR to {} from {}: {}{}", peer, address_, why, Others(events));
+}
+
 bool RefusalLog::LogsBad() { return spdlog::should_log(spdlog::level::debug); }
 
 void RefusalLog::Bad(std::string_view why, const std::string& peer) {

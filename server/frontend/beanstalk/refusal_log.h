@@ -28,6 +28,8 @@ class RefusalLog {
   void TooMany(const std::string& limit, const std::string& peer);
   // A connection was closed because its client had stalled.
   void Stalled(std::string_view why, const std::string& peer);
+  // A command was answered with INTERNAL_ERROR.
+  void Failed(std::string_view why, const std::string& peer);
 
   // Whether Bad() writes anything.
   static bool LogsBad();
@@ -40,6 +42,7 @@ class RefusalLog {
   LogLimit foreign_;
   LogLimit too_many_;
   LogLimit stalled_;
+  LogLimit failed_;
 };
 
 }  // namespace holdfast::beanstalk

@@ -1,6 +1,7 @@
 #include "server/frontend/beanstalk/session.h"
 
 #include <functional>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -339,7 +340,9 @@ void Session::AnswerFailure(Place place, const absl::Status& status) {
     quitting_ = true;
     return stream_->Finish();
   }
-  AnswerWord(place, word == "-" ? "INTERNAL_ERROR" : word);
+  if (word != "-" && word != "INTERNAL_ERROR") return AnswerWord(place, word);
+  node_->refusals.Failed(std::string(status.message()), stream_->peer());
+  AnswerWord(place, "INTERNAL_ERROR");
 }
 
 // --- The end.

@@ -7,6 +7,7 @@ import uuid
 
 from tests.api.http.http_node import Node
 from tests.harness.cluster import member_settings
+from tests.harness.ports import ANY_PORT
 from tests.harness.wait import PATIENCE_S, wait_until
 
 AS_JOURNAL = ["sh", "-c", 'export JOURNAL_STREAM=$(stat -Lc %d:%i /dev/stderr); exec "$@"', "sh"]
@@ -53,6 +54,19 @@ class OperatorTest(unittest.TestCase):
         first.start()
         self.assertIn(b"READY=1", manager.recv(4096))
         self.assertEqual(first.request("GET", "/readyz")[0], 503)
+
+    def test_log_explains_internal_error_of_beanstalkd(self) -> None:
+        one, two = member_settings(2)
+        first = Node(self, shards=1, listen_beanstalk=ANY_PORT, **one)
+        second = Node(self, shards=1, **two).wait_ready()
+        first.wait_ready()
+        second.kill()
+        wait_until(lambda: "no quorum" in first.request("GET", "/readyz")[1])
+        with first.send(b"put 0 0 60 1\r\nx\r\n" * 3, "beanstalk").makefile("rb") as replies:
+            self.assertEqual([replies.readline() for _ in range(3)], [b"INTERNAL_ERROR\r\n"] * 3)
+        wait_until(lambda: "sent INTERNAL_ERROR" in first.log.read_text())
+        (line,) = [line for line in first.log.read_text().splitlines() if "INTERNAL_ERROR" in line]
+        self.assertIn("1 of 2 members cannot be reached", line)
 
     def test_late_queue_is_logged_once_unless_it_is_paused(self) -> None:
         node = Node(self, log_format="JSON", alert_age="100ms").wait_ready()
