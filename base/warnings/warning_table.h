@@ -51,9 +51,10 @@ inline constexpr WarningKind kWarnDuplicateOfCancelledJob = {
     "it with on_repeat replace, or use the dedup scope done."};
 inline constexpr WarningKind kWarnDuplicateOfRemovedJob = {
     "duplicate_of_removed_job", "0.4.0", true, false,
-    "The job was dropped as a duplicate of one that a purge or a cancelled batch may "
-    "have removed. Its dedup key stays taken until its window ends. To run removed "
-    "jobs again, give them new keys, or use the dedup scope done."};
+    "The job was dropped as a duplicate of one that a purge, a bulk delete or a "
+    "cancelled batch may have removed. Its dedup key stays taken until its window "
+    "ends. To run removed jobs again, give them new keys, or use the dedup scope "
+    "done."};
 inline constexpr WarningKind kWarnJobRefused = {
     "job_refused", "0.4.0", false, true,
     "The queue has no room for at least one job. Without warnings=error, the HTTP "

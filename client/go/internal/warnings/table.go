@@ -45,9 +45,10 @@ var (
 			"taken until its window ends. Neither job will run. To reschedule a job, enqueue " +
 			"it with on_repeat replace, or use the dedup scope done."}
 	DuplicateOfRemovedJob = Kind{"duplicate_of_removed_job", true, false,
-		"The job was dropped as a duplicate of one that a purge or a cancelled batch may " +
-			"have removed. Its dedup key stays taken until its window ends. To run removed " +
-			"jobs again, give them new keys, or use the dedup scope done."}
+		"The job was dropped as a duplicate of one that a purge, a bulk delete or a " +
+			"cancelled batch may have removed. Its dedup key stays taken until its window " +
+			"ends. To run removed jobs again, give them new keys, or use the dedup scope " +
+			"done."}
 	JobRefused = Kind{"job_refused", false, true,
 		"The queue has no room for at least one job. Without warnings=error, the HTTP " +
 			"status is 200 although that job is not added. Enqueue it again when workers have" +

@@ -64,9 +64,10 @@ export const WARNING_KINDS = {
   duplicate_of_removed_job: {
     fromServer: true,
     rejectable: false,
-    text: "The job was dropped as a duplicate of one that a purge or a cancelled batch may " +
-      "have removed. Its dedup key stays taken until its window ends. To run removed " +
-      "jobs again, give them new keys, or use the dedup scope done.",
+    text: "The job was dropped as a duplicate of one that a purge, a bulk delete or a " +
+      "cancelled batch may have removed. Its dedup key stays taken until its window " +
+      "ends. To run removed jobs again, give them new keys, or use the dedup scope " +
+      "done.",
   },
   job_refused: {
     fromServer: false,

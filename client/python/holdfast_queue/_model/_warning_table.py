@@ -53,9 +53,10 @@ WARNING_KINDS = {
         "it with on_repeat replace, or use the dedup scope done."),
     "duplicate_of_removed_job": WarningKind(
         True, False,
-        "The job was dropped as a duplicate of one that a purge or a cancelled batch may "
-        "have removed. Its dedup key stays taken until its window ends. To run removed "
-        "jobs again, give them new keys, or use the dedup scope done."),
+        "The job was dropped as a duplicate of one that a purge, a bulk delete or a "
+        "cancelled batch may have removed. Its dedup key stays taken until its window "
+        "ends. To run removed jobs again, give them new keys, or use the dedup scope "
+        "done."),
     "job_refused": WarningKind(
         False, True,
         "The queue has no room for at least one job. Without warnings=error, the HTTP "
