@@ -79,6 +79,26 @@ class Clusters(Case):
         self.assertEqual(again["digest"], backup["digest"])
         self.assertNotEqual(again["cluster_id"], backup["cluster_id"])
 
+    def test_restored_cluster_keeps_an_edit_and_its_key_and_can_edit(self) -> None:
+        old = self.lab.start("old", "--shards", "1").wait_ready()
+        keyed = {"dedup_key": "k", "dedup_scope": v1.DEDUP_SCOPE_DONE}
+        first, second = old.enqueue("mail", {"keep_finished": {"seconds": 3600}, **keyed},
+                                    {"body": b"typo", "buried": True})
+        old.call("Release", leases=[old.reserve("mail", 1)[0].lease], mode=v1.RELEASE_MODE_FAIL,
+                 delay={"seconds": 3600})
+        copy = old.call("EditJob", queue="mail", job_id=first, body=b"before").job_id
+        self.lab.back_up(old, "backup")
+
+        new = self.lab.restore("backup", "new")
+        self.assertTrue(list(new.contents()) == list(old.contents()))
+        end = new.call("Peek", job_id=first, with_finished=True).job.end
+        self.assertEqual((end.outcome, end.successor_job_id), (v1.JOB_OUTCOME_REPLACED, copy))
+        self.assertEqual(new.enqueue("mail", keyed), [copy])
+        later = new.call("EditJob", queue="mail", job_id=second, body=b"after").job_id
+        self.assertEqual([(job.id, job.body) for job in new.reserve("mail", 9)],
+                         [(copy, b"before"), (later, b"after")])
+        self.assertEqual(new.jobs("mail", v1.JOB_STATE_BURIED), [])
+
     def test_restore_prints_a_complete_start_or_none(self) -> None:
         folder = pathlib.Path(self.enterContext(temporary_folder()))
         self.lab.back_up(self.source(), str(folder / "backup"))
@@ -239,6 +259,24 @@ class Queues(Case):
         self.assertEqual(dict(jobs[1].attributes), {"to": "Zoë"})
         new.call("Delete", leases=[job.lease for job in jobs])
         self.assertEqual(self.restore(new, "mail", "long"), {"restored_before": 1206})
+
+    def test_edited_jobs_are_added_once_and_a_rerun_undoes_no_edit(self) -> None:
+        old = self.lab.start("old", "--shards", "1").wait_ready()
+        first, _ = old.enqueue("mail", *[{"body": b"typo", "group": "g", "buried": True}] * 2)
+        old.call("EditJob", queue="mail", job_id=first, body=b"before", priority=7,
+                 set_attributes={"to": "Zoë"})
+        self.lab.back_up(old, "backup")
+        self.assertEqual(self.restore(old, "mail"), {"still_there": 2})
+
+        new = self.lab.start("new", "--shards", "1").wait_ready()
+        self.assertEqual(self.restore(new, "mail"), {"restored": 2})
+        (buried,) = new.jobs("mail", v1.JOB_STATE_BURIED)
+        new.call("EditJob", queue="mail", job_id=buried.id, body=b"after", priority=8)
+        self.assertEqual(self.restore(new, "mail"), {"restored_before": 2})
+        self.assertEqual(
+            [(job.body, job.group, job.priority, dict(job.attributes)) for job in new.jobs("mail")],
+            [(b"before", "g", 7, {"to": "Zoë"}), (b"after", "g", 8, {})])
+        self.assertEqual(new.jobs("mail", v1.JOB_STATE_BURIED), [])
 
     def test_purge_is_undone_without_doubling_the_other_jobs(self) -> None:
         server = self.source()

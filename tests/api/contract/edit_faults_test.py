@@ -1,5 +1,9 @@
-"""Edits and logs through lost leaders, restarts and an old level: edit_faults_test.py HOLDFAST"""
+"""Edits and logs through lost leaders, stops, a full disk and an old level.
 
+    edit_faults_test.py HOLDFAST
+"""
+
+import signal
 import sys
 import unittest
 from typing import Any
@@ -50,6 +54,51 @@ class EditFaults(unittest.TestCase):
         nodes[0].start().wait_ready()
         lead(nodes[0], 1)
         self.assert_replaced(Caller([nodes[0]]), olds)
+
+    def stop_during_edits(self, nodes: Nodes) -> None:
+        """Each job is either unchanged or replaced, and no acknowledged edit is lost."""
+        node, caller = nodes[0], Caller(nodes)
+        olds = add_buried(caller, 200)
+        calls = {old: node.stubs[0].EditJob.future(v1.EditJobRequest(**edit_of(old)),
+                                                   timeout=PATIENCE_S) for old in olds[:100]}
+        calls[olds[0]].result()
+        node.signal(signal.SIGTERM)
+        calls |= {old: node.stubs[0].EditJob.future(v1.EditJobRequest(**edit_of(old)),
+                                                    timeout=PATIENCE_S) for old in olds[100:]}
+        self.assertEqual(node.wait(PATIENCE_S), 0)
+        done = {call.result().job_id: old for old, call in calls.items() if not call.exception()}
+        node.start().wait_ready()
+        copies = {job.id: int(job.body) for job in caller.jobs("mail", v1.JOB_STATE_READY)}
+        unchanged = [job.id for job in caller.jobs("mail", v1.JOB_STATE_BURIED)]
+        self.assertEqual(sorted([*copies.values(), *unchanged]), olds)
+        self.assertLessEqual(done.items(), copies.items())
+        self.assert_replaced(caller, olds)
+
+    def test_edits_in_flight_happen_once_when_a_single_node_stops(self) -> None:
+        self.stop_during_edits(self.enterContext(Nodes(HOLDFAST, 1, "--shards=1")))
+
+    def test_edits_in_flight_happen_once_when_the_leader_stops(self) -> None:
+        nodes = self.enterContext(Nodes(HOLDFAST, 3, "--shards=1"))
+        lead(nodes[0], 1)
+        self.stop_during_edits(nodes)
+
+    def test_a_full_disk_rejects_an_edit_and_keeps_the_job(self) -> None:
+        node = self.enterContext(Node(HOLDFAST, shards=1))
+        caller = Caller([node])
+        (old,) = add_buried(caller, 1)
+        buried = caller.peek(old)
+        # A reserve that is larger than any disk stands in for the full disk.
+        node.settings["min_free_bytes"] = "500TiB"
+        node.restart().wait_ready()
+        with self.assertRaises(grpc.RpcError) as caught:
+            node.stubs[0].EditJob(v1.EditJobRequest(**edit_of(old)), timeout=PATIENCE_S)
+        self.assertEqual(caught.exception.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
+        self.assertIn("disk", caught.exception.details())
+        self.assertEqual((caller.peek(old), caller.jobs("mail", v1.JOB_STATE_READY)), (buried, []))
+        # The request id does not remember the rejection.
+        del node.settings["min_free_bytes"]
+        node.restart().wait_ready()
+        self.assert_replaced(caller, [old])
 
     def test_jobs_on_disk_are_edited_and_the_edits_outlast_a_crash(self) -> None:
         nodes = self.enterContext(Nodes(HOLDFAST, 1, "--shards=1", "--max-hot-jobs=1000"))

@@ -8,7 +8,16 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from tests.compat.sqs import sdk
-from tests.compat.sqs.case import HOLDFAST, HOUR_S, PROTOCOL, Case, entries, name_of
+from tests.compat.sqs.case import (
+    HOLDFAST,
+    HOUR_S,
+    PROTOCOL,
+    Case,
+    bodies,
+    entries,
+    name_of,
+    ordered,
+)
 from tests.compat.sqs.sqs_node import SqsNode
 from tests.harness.clock import SteppedClock
 from tests.harness.cluster import Cluster
@@ -57,6 +66,39 @@ class Refusals(Case):
         self.delete(url, self.take(url))
         self.send(url, "b", MessageGroupId="g")
         self.assertEqual(self.counts(url), (1, 0, 0))
+
+    def test_a_full_group_rejects_only_its_own_messages(self) -> None:
+        for url in self.create(), self.create_fifo(ContentBasedDeduplication="true"):
+            self.node.cli("queue", "set", name_of(url), "--group-max-jobs", 2)
+            answer = self.sqs.send_message_batch(QueueUrl=url, Entries=entries(
+                *({"MessageBody": body, "MessageGroupId": body[0]}
+                  for body in ("a1", "a2", "a3", "b1", "a4"))))
+            self.assertEqual(self.outcomes(answer), ["ok", "ok", "OverLimit", "ok", "OverLimit"])
+            with self.refused("OverLimit", "'a' is full: its limit is 2 jobs"):
+                self.send(url, "a3", MessageGroupId="a")
+            self.send(url, "b2", MessageGroupId="b")
+            received = {message["Body"]: message for message in self.receive(url)}
+            self.assertCountEqual(received, ["a1", "a2", "b1", "b2"])
+            # A received message counts until it is deleted.
+            with self.refused("OverLimit"):
+                self.send(url, "a3", MessageGroupId="a")
+            for message in received.values():
+                self.delete(url, message)
+            self.send(url, "a3", MessageGroupId="a")
+            self.assertEqual(bodies(self.receive(url)), ["a3"])
+
+    def test_a_full_group_acknowledges_a_duplicate(self) -> None:
+        url = self.create_fifo()
+        self.node.cli("queue", "set", name_of(url), "--group-max-jobs", 1)
+        first = self.send(url, "a1", **ordered("a1"))["MessageId"]
+        self.assertEqual(self.send(url, "a1", **ordered("a1"))["MessageId"], first)
+        answer = self.sqs.send_message_batch(QueueUrl=url, Entries=entries(
+            *({"MessageBody": body, **ordered(body)} for body in ("a2", "a1", "a2", "b1"))))
+        # The repeat of a rejected message is no duplicate, or the message would be lost.
+        self.assertEqual(self.outcomes(answer), ["OverLimit", "ok", "OverLimit", "ok"])
+        self.assertEqual(answer["Successful"][0]["MessageId"], first)
+        self.assertCountEqual(bodies(self.receive(url)), ["a1", "b1"])
+        self.assertEqual(self.counts(url), (0, 2, 0))
 
     def test_a_full_disk_refuses_only_sends(self) -> None:
         node = self.start()
