@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import logging
 import threading
 import time
@@ -38,17 +39,20 @@ class PendingJobs:
         self._calls = calls
         self._changed = threading.Condition()
         self._open: weakref.WeakValueDictionary[Ticket, object] = weakref.WeakValueDictionary()
-        # With their queues. A job that is here but not in _open has lost its owner.
-        self._undecided: dict[Ticket, str] = {}
+        # With their queues, and references that add them to _orphans when their owners are gone.
+        self._undecided: dict[Ticket, tuple[str, weakref.ref[object]]] = {}
+        # Filled without the lock, because the garbage collector can run on any thread.
+        self._orphans: collections.deque[Ticket] = collections.deque()
         # By action and job: when to give up.
         self._decided: dict[int, dict[Ticket, float]] = {CANCEL: {}, RELEASE: {}}
         self._is_running = False
 
     def renew(self, ticket: Ticket, owner: object, queue: str) -> None:
         """Keeps the job pending until it is settled or forgotten, or its owner is collected."""
+        orphans = self._orphans
         with self._changed:
             self._open[ticket] = owner
-            self._undecided[ticket] = queue
+            self._undecided[ticket] = queue, weakref.ref(owner, lambda _: orphans.append(ticket))
             self._wake()
 
     def forget(self, ticket: Ticket) -> None:
@@ -59,8 +63,13 @@ class PendingJobs:
     def warn_of_undecided(self, *, is_end: bool) -> None:
         """Reports the jobs whose owners were collected, or at the client's end, all open ones."""
         with self._changed:
-            tickets = [one for one in self._undecided if is_end or one not in self._open]
-            left = [(one.job_id, self._undecided.pop(one)) for one in tickets]
+            orphans = [self._orphans.popleft() for _ in range(len(self._orphans))]
+            tickets = list(self._undecided) if is_end else orphans
+            left = [
+                (one.job_id, self._undecided.pop(one)[0])
+                for one in tickets
+                if one in self._undecided and (is_end or one not in self._open)
+            ]
         for job_id, queue in left:
             self._calls.warnings.warn("pending_undecided", queue, f"The job is {job_id}.")
 
