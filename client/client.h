@@ -119,13 +119,13 @@ class Client {
                                                 const EnqueueOptions& options = {});
   // Adds jobs in batches, and returns a result or an error for each item. If a whole batch fails,
   // the later jobs are not sent and get ABORTED. If CheckJobText refuses an item, none is sent.
-  std::vector<absl::StatusOr<EnqueuedJob>> EnqueueItems(const std::string& queue,
-                                                        std::vector<EnqueueItem> items);
+  [[nodiscard]] std::vector<absl::StatusOr<EnqueuedJob>> EnqueueItems(
+      const std::string& queue, std::vector<EnqueueItem> items);
   // Like EnqueueItems, with the same options for all jobs.
   // INVALID_ARGUMENT: several bodies share a dedup_key without ON_REPEAT_REPLACE.
-  std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
-                                                    std::vector<std::string> bodies,
-                                                    EnqueueOptions options = {});
+  [[nodiscard]] std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
+                                                                  std::vector<std::string> bodies,
+                                                                  EnqueueOptions options = {});
   // Adds a job inside a database transaction. It runs after its release, or `timeout` (1 s to 1 h)
   // after its last renewal. Errors: as Enqueue; UNIMPLEMENTED below feature level 8.
   absl::StatusOr<PendingHandle> EnqueuePending(const std::string& queue, std::string body,

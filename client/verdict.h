@@ -30,19 +30,19 @@ struct Verdict {
   bool is_skip = false;                                     // kDelete: see Skipped
 
   // The work is complete. After a timeout the job fails instead: the handler may have given up.
-  static Verdict Done() { return {}; }
+  [[nodiscard]] static Verdict Done() { return {}; }
   // The job needs no more work. It is deleted, even after a timeout.
-  static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
+  [[nodiscard]] static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
   // Counts a failure; the queue's retry policy applies.
-  static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }
+  [[nodiscard]] static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }
   // The job goes back without a failure, and is ready again after `wait`. After a timeout, a
   // snooze without a delay fails the job instead.
-  static Verdict Snooze(std::optional<absl::Duration> wait = std::nullopt) {
+  [[nodiscard]] static Verdict Snooze(std::optional<absl::Duration> wait = std::nullopt) {
     return {.kind = Kind::kReturn, .delay = wait};
   }
   // Another name for Snooze().
-  static Verdict Returned() { return Snooze(); }
-  static Verdict Buried() { return {.kind = Kind::kBury, .delay = std::nullopt}; }
+  [[nodiscard]] static Verdict Returned() { return Snooze(); }
+  [[nodiscard]] static Verdict Buried() { return {.kind = Kind::kBury, .delay = std::nullopt}; }
 
   // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
   [[nodiscard]] Verdict Because(FailureReason why) const;

@@ -310,12 +310,13 @@ TEST(Worker, QueueAtALimitLeavesAllSlotsToTheOthers) {
     return Await([&] { return paired >= pair_end; }) ? Verdict::Done() : Verdict::Buried();
   });
   std::thread running([&] { worker.Run().IgnoreError(); });
-  client.EnqueueMany("fans", {"10000", "10000", "5000"});  // The target's share of the outbox.
+  // The target's share of the outbox.
+  EXPECT_TRUE(client.EnqueueMany("fans", {"10000", "10000", "5000"}).back().ok());
   EXPECT_TRUE(Await([&] { return worker.counts().done == 3; }));
 
   const auto ids = client.EnqueueMany("fans", std::vector<std::string>(40, "1"));
   EXPECT_TRUE(Await([&] { return !worker.blocked().empty(); }));
-  client.EnqueueMany("pairs", std::vector<std::string>(20));
+  EXPECT_TRUE(client.EnqueueMany("pairs", std::vector<std::string>(20)).back().ok());
   EXPECT_TRUE(Await([&] { return worker.counts().done == 23; }));
   EXPECT_LT(client.GetQueue("fans")->counts().reserved(), 4U);
 
@@ -335,7 +336,8 @@ TEST(Worker, CancelThatWaitsHoldsTheGroupUntilTheHandlerReturns) {
     queue.set_cancel_mode(v1::CANCEL_MODE_WAIT);
     queue.set_group_max_reserved(1);
   });
-  client.EnqueueMany("imports", {"old", "new"}, {.lease = absl::Seconds(3), .group = "acme"});
+  const EnqueueOptions in_group = {.lease = absl::Seconds(3), .group = "acme"};
+  ASSERT_TRUE(client.EnqueueMany("imports", {"old", "new"}, in_group).back().ok());
   std::atomic<bool> stopped = false;
   const Worker::Options options = {.queues = {"imports"}, .parallel = 2, .jobs_max = 2};
   Worker worker(&client, options, [&](const WorkItem& item) {
@@ -496,7 +498,7 @@ TEST_F(GroupRun, WorkerThatCannotReadTheOptionKeepsTheOrder) {
 
 TEST(Worker, JobsOfOneGroupRunAtOnceInAQueueWithoutRuns) {
   Client client(Secure());
-  client.EnqueueMany("no-runs", {"", "", ""}, {.group = "a"});
+  ASSERT_TRUE(client.EnqueueMany("no-runs", {"", "", ""}, {.group = "a"}).back().ok());
   std::atomic<int> started = 0;
   Worker worker(&client, {.queues = {"no-runs"}, .parallel = 3, .jobs_max = 3}, [&](auto&) {
     ++started;
