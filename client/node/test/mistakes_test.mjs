@@ -6,7 +6,15 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { FakeHoldfast, Item, Outbox, Skip, TypedJson, Worker } from '../dist/modules/index.js';
+import {
+  FakeHoldfast,
+  Item,
+  Outbox,
+  Retry,
+  Skip,
+  TypedJson,
+  Worker,
+} from '../dist/modules/index.js';
 import { collectWarnings, rejection } from './support/logged_warnings.mjs';
 
 const { Warnings } = createRequire(import.meta.url)('../dist/modules/model/warnings.js');
@@ -53,6 +61,25 @@ const CASES = [
       [fail, { middleware: [(job, next) => next().catch(() => new Skip())] }],
       [
         (job) => ((job.tries = (job.tries ?? 0) + 1) === 1 ? fail() : 1),
+        { middleware: [(job, next) => next().catch(next)] },
+      ],
+    ],
+  ],
+  [
+    'error_swallowed',
+    [
+      [() => void new Retry()],
+      [() => turn().then(() => void new Retry())],
+      [CHILD, { processes: true, data: { drops: true } }],
+    ],
+    [
+      [skipLater],
+      [() => Skip],
+      [() => new Skip()],
+      [() => Promise.allSettled([skipNow()])],
+      [(job) => (job.attempt === 1 ? new Retry() : 1)],
+      [
+        (job) => ((job.tries = (job.tries ?? 0) + 1) === 1 ? Promise.reject(new Retry()) : 1),
         { middleware: [(job, next) => next().catch(next)] },
       ],
     ],

@@ -9,6 +9,7 @@ import { awaitWork } from './returned_work';
 import { noteSuspension, runDeferred, watchForStall } from './workflow/cleanup';
 import { toFunction } from '../model/values';
 import { Unfinished, type Verdict, verdictIn } from '../model/verdicts';
+import { endVerdictWatch, watchVerdicts } from '../model/verdict_watch';
 import { clearInterval } from '../model/real_time';
 
 /**
@@ -109,7 +110,8 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
     try {
       result = await new Promise((resolve, reject) => {
         job.unwind = resolve;
-        awaitWork(handler(job), job).then((value) => {
+        const returned = watchVerdicts(job, () => handler(job));
+        awaitWork(returned, job).then((value) => {
           job.durable?.control.warnIfSuspended('the return');
           resolve(value);
         }, reject);
@@ -122,6 +124,7 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
     }
     return job.durable === undefined ? result : await job.durable.control.returned(result);
   } finally {
+    endVerdictWatch();
     job.unwind = undefined;
     clearInterval(watch);
     job.durable?.control.dispose();
@@ -165,6 +168,7 @@ export async function runHandler(handler: Handler, job: Job): Promise<Verdict> {
     verdict = verdictAfter(error, job);
   }
   if (job.suspension !== undefined) return job.suspension;
+  if (verdict !== undefined) job.lastVerdict = undefined; // Several branches may have skipped.
   if (verdict === undefined || verdict.kind === 'done') {
     verdict = { kind: 'done', result: job.toResult(verdict === undefined ? value : undefined) };
   }

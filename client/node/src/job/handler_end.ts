@@ -5,6 +5,7 @@ import { resultBeside } from '../model/follow_ups';
 import type { Job } from './job';
 import { checkResult } from '../model/results';
 import { type Verdict, verdictIn } from '../model/verdicts';
+import { hasDroppedVerdict } from '../model/verdict_watch';
 
 /** V8 shows the first frame after a branch's first await, and the second one before it. */
 const BRANCH = /^ +at (async Promise\.all|Array\.map) /m;
@@ -33,6 +34,10 @@ export function checkEnd(job: Job, verdict: Verdict): Verdict {
   }
   if (verdict.kind !== 'done') return verdict;
   job.hasSucceeded = true;
+  // A workflow may handle the verdicts of its steps, and the library creates some for it.
+  if (job.durable === undefined && hasDroppedVerdict(job)) {
+    job.logWarning('error_swallowed', `Job ${job.id} created a verdict that the worker never got.`);
+  }
   if (job.durable === undefined && job.hasWorkLeft?.()) {
     const what = 'started a timer, a connection, a process or file access, and did not await it';
     job.logWarning('work_left_running', `Job ${job.id} ${what}.`);

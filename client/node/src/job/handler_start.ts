@@ -78,7 +78,8 @@ export function markResumed(job?: Job): void {
 }
 
 /**
- * For a job without a dedup key, which a replay of the running handler would add again.
+ * Notes a job that a replay of the running handler may add again: any job that lacks a dedup key
+ * or its own dedup window.
  * @internal
  */
 export function noteEnqueue(queue: string, spec: JobSpec): void {

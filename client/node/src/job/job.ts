@@ -93,6 +93,8 @@ export class Job<T = unknown> extends DurableJob {
   hasSucceeded = false;
   /** @internal Set if its handler has started work in this turn of the event loop. */
   hasWorkLeft: (() => boolean) | undefined;
+  /** @internal The last one that its handler is known to have created. */
+  lastVerdict: object | undefined;
   /** @internal Its record or its parent gets the result. */
   readonly keepsResult: boolean;
   /**

@@ -14,6 +14,7 @@ import type { CompleteRequest } from '../generated/holdfast/v1/settle';
 import { HOLD_MS_MAX } from './limits';
 import { OptionNames } from './options';
 import { optional, tagOf } from './values';
+import { noteCreated, noteReceived } from './verdict_watch';
 import { shareAcrossCopies } from './copies';
 
 /** @internal */
@@ -50,6 +51,11 @@ abstract class Fate extends Error {
   static readonly [VERDICT_CLASS] = true;
   /** @internal */
   abstract readonly [VERDICT]: Verdict;
+
+  constructor(message?: string, options?: { cause?: unknown }) {
+    super(message, options);
+    noteCreated(this);
+  }
 }
 
 export interface RetryOptions {
@@ -216,10 +222,11 @@ export function singleErrors(value: unknown): unknown[] {
 function ownVerdict(value: unknown): Verdict | undefined {
   // As in `return Retry`.
   if (typeof value === 'function' && VERDICT_CLASS in value) {
-    return (Reflect.construct(value, []) as Fate)[VERDICT];
+    return ownVerdict(Reflect.construct(value, []) as Fate);
   }
-  const isFate = typeof value === 'object' && value !== null && VERDICT in value;
-  return isFate ? (value as Fate)[VERDICT] : undefined;
+  if (typeof value !== 'object' || value === null || !(VERDICT in value)) return undefined;
+  noteReceived(value);
+  return (value as Fate)[VERDICT];
 }
 
 /**

@@ -13,6 +13,7 @@ import { lostResult } from '../model/results';
 import { awaitWork } from '../job/returned_work';
 import type { Running } from './running_jobs';
 import { type Verdict, verdictIn } from '../model/verdicts';
+import { endVerdictWatch, watchVerdicts } from '../model/verdict_watch';
 import { performance } from '../model/real_time';
 
 /** A returned outcome, such as Retry, counts as thrown. */
@@ -71,7 +72,13 @@ export class SharedCall implements Running {
       held.start();
     }
     const work = async (): Promise<unknown> => {
-      const value = await awaitWork(handler(this.given, { signal: this.cancellation.signal }));
+      const start = (): unknown => handler(this.given, { signal: this.cancellation.signal });
+      let value: unknown;
+      try {
+        value = await awaitWork(watchVerdicts(this.job, start));
+      } finally {
+        endVerdictWatch();
+      }
       // A handler that returns after its signal may have given up halfway.
       if (verdictIn(value) === undefined) this.cancellation.signal.throwIfAborted();
       if (Array.isArray(value) && !this.decided) this.failRejected(value);
@@ -99,6 +106,10 @@ export class SharedCall implements Running {
       return { kind: 'done', result: this.resultOf(job, ending.value, places.get(job)) };
     };
     for (const held of this.jobs) held.decide();
+    // The verdict may have lost to another one, or have gone to another job's `fail`.
+    if (this.job.lastVerdict && ('error' in ending || this.jobs.some(({ job }) => job.failure))) {
+      this.job.lastVerdict = undefined;
+    }
     return new Map(this.jobs.map((held) => [held, checkEnd(held.job, verdictOf(held.job))]));
   }
 

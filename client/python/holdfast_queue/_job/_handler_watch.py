@@ -21,7 +21,7 @@ from typing import Any, Callable
 from .._model._errors import HoldfastError
 from .._model._protocol import PACKAGE
 from .._model._warnings import Warnings
-from ._outcomes import Skip
+from ._outcomes import Skip, running_watch
 from ._run import inside_step
 
 _STANDARD_LIBRARY = os.path.dirname(os.path.dirname(asyncio.__file__)) + os.sep
@@ -29,8 +29,7 @@ _STANDARD_LIBRARY = os.path.dirname(os.path.dirname(asyncio.__file__)) + os.sep
 _STARTERS = ("asyncio.tasks", "asyncio.taskgroups")
 _AWAIT_DEPTH_MAX = 100
 
-_current: contextvars.ContextVar[HandlerWatch | None]
-_current = contextvars.ContextVar("holdfast_watch", default=None)
+_current: contextvars.ContextVar[HandlerWatch | None] = running_watch
 
 
 def _package_of(function: Any) -> str:
@@ -89,6 +88,7 @@ class HandlerWatch:
         self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self.loose_enqueue = ""  # the queue of a job that a replay would add again
+        self.dropped_outcome = ""  # a sentence about an outcome that was not raised
         self._has_skipped_branch = False
         self._is_done = False
         self._errors: set[weakref.ref[BaseException]] = set()
@@ -123,6 +123,8 @@ class HandlerWatch:
         self._is_done = True
         if swallowed and not skipped:
             self._warnings.warn("error_swallowed", self._queue, f"The error was {swallowed}.")
+        elif self.dropped_outcome and not skipped:
+            self.warn("error_swallowed", self.dropped_outcome)
         for task, (path, line) in self._tasks.copy().items():
             if not task.done() and not _is_cancelling(task):
                 in_branch = skipped and self._has_skipped_branch

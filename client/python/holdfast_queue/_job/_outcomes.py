@@ -12,10 +12,13 @@ After a cancellation, only these outcomes count: a plain return is never a succe
 
 from __future__ import annotations
 
+import contextvars
 import logging
+import opcode
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
+from types import FrameType
 from typing import Any, Callable
 
 from .._model._durations import Duration, describe, seconds
@@ -23,6 +26,18 @@ from .._model._forks import jitter
 from .._model._limits import DELAY_MAX_S, HOLD_MAX_S
 
 log = logging.getLogger("holdfast_queue")
+
+# The HandlerWatch of the running handler, or None. Its module imports this one.
+running_watch = contextvars.ContextVar[Any]("holdfast_watch", default=None)
+
+
+def _drops_result(frame: FrameType) -> bool:
+    """Whether the frame is in a call that is a whole statement, so that nothing gets its value."""
+    names = (opcode.opname[one] for one in frame.f_code.co_code[frame.f_lasti :: 2])
+    if not next(names, "").startswith("CALL"):  # `raise Retry` also runs the constructor.
+        return False
+    return next((name for name in names if name != "CACHE"), "") == "POP_TOP"
+
 
 # Longer holds and delays are cut, because the server would refuse the whole verdict.
 
@@ -33,6 +48,17 @@ class Outcome(Exception):
     With hold_queue, Retry and Snooze also stop the queue for that long, at most an hour. With
     hold_group, they stop only the job's group.
     """
+
+    def __init__(self, *args: Any, **options: Any) -> None:
+        super().__init__(*args, **options)
+        if (watch := running_watch.get()) is None:
+            return
+        frame: FrameType | None = sys._getframe()
+        while frame is not None and frame.f_code.co_name == "__init__":
+            frame = frame.f_back
+        if frame is not None and _drops_result(frame):
+            place = f"{frame.f_code.co_filename}:{frame.f_lineno}"
+            watch.dropped_outcome = f"The {type(self).__name__} at {place} lacks `raise`."
 
 
 class Retry(Outcome):

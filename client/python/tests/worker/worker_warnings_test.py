@@ -22,6 +22,7 @@ from holdfast_queue import (
     HoldfastError,
     Job,
     RateLimit,
+    Retry,
     RetryPolicy,
     Skip,
     Snooze,
@@ -171,6 +172,23 @@ class HandlersTest(WarningsTest):
         self.attempt(fail, middleware=[swallow])
         self.expect_codes("error_swallowed")
         self.assertIn(f"queue {self.queue}: The error was KeyError.", self.logged.lines[0])
+
+    def test_an_outcome_without_raise(self) -> None:
+        def correct(job: Job) -> Any:
+            for outcome in (Retry, Bury("caught")):
+                with contextlib.suppress(Retry, Bury):
+                    raise outcome
+            return {429: Snooze(60), 404: Bury()}.get(200)
+
+        def forgets(job: Job) -> None:
+            if job.id:
+                Snooze(delay=60)
+
+        self.attempt(correct)
+        self.expect_codes()
+        self.attempt(forgets)
+        self.expect_codes("error_swallowed")
+        self.assertIn(f"The Snooze at {__file__}:", self.logged.lines[0])
 
     def test_middleware_for_lists_may_fail_each_job(self) -> None:
         def fail_each(jobs: list[Job], run: Any) -> None:

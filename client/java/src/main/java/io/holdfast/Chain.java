@@ -68,6 +68,7 @@ final class Chain<T> {
     job.handlerThread = Thread.currentThread();
     cutShort = false;
     caught = null;
+    Invocation.noteVerdict(null);
     Object value;
     try {
       value = ReturnedWork.await(handler.handle(job), job, grace);

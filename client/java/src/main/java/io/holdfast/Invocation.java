@@ -58,6 +58,7 @@ final class Invocation {
   private Cancel cancel;
   private TimeoutException timedOut;
   private String enqueuedOutsideStep; // A queue, or null. Only the handler's thread uses it.
+  private Verdict lastVerdict; // The last that this thread has created, or null.
 
   Invocation(Binding binding) {
     this.binding = binding;
@@ -78,6 +79,14 @@ final class Invocation {
     if (call != null && call.enqueuedOutsideStep == null && !StepRun.isRunningHere()
         && specs.stream().anyMatch(one -> one.getDedupKey().isEmpty() || !one.hasDedupWindow())) {
       call.enqueuedOutsideStep = queue;
+    }
+  }
+
+  /** Notes a verdict that this thread's handler has created. Null forgets the last one. */
+  static void noteVerdict(Verdict verdict) {
+    Invocation call = RUNNING.get();
+    if (call != null) {
+      call.lastVerdict = verdict;
     }
   }
 
@@ -208,8 +217,22 @@ final class Invocation {
       return cutShort();
     } else if (error != null) {
       return failed(error);
+    } else if (lastVerdict != null && !skipped) {
+      warnOfDroppedVerdict();
     }
     return result(skipped && received > 1 ? Outcome.plain(Ending.DONE, null) : null, returned);
+  }
+
+  /** A workflow may handle the verdicts of its steps, and an initializer keeps one for later. */
+  private void warnOfDroppedVerdict() {
+    boolean mayBeUsed = whole.workflow != null
+        || Stream.of(jobs).anyMatch(job -> job.ownOutcome != null)
+        || Stream.of(lastVerdict.getStackTrace())
+            .anyMatch(frame -> frame.getMethodName().endsWith("init>"));
+    if (!mayBeUsed) {
+      whole.warn(WarningKind.ERROR_SWALLOWED,
+          "Job " + whole.id() + " created a Verdict that the worker never got.");
+    }
   }
 
   /** Returns false if the job has steps that cannot be read now. */

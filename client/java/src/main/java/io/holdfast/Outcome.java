@@ -38,6 +38,7 @@ record Outcome(
   /** Logs a failure of the subject, which is a job or a call. A skip gets no result. */
   static Outcome thrown(Object subject, Throwable error) {
     Verdict verdict = error instanceof Verdict chosen ? chosen : Verdict.retry("");
+    Invocation.noteVerdict(null); // A handler may settle other jobs than its own.
     ReleaseRequest.Builder release = verdict.release.toBuilder();
     if (verdict.ending.isFailure()) {
       Failures.log(subject, error);

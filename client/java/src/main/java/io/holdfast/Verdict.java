@@ -22,6 +22,7 @@ public final class Verdict extends RuntimeException {
     super(message, cause);
     this.ending = ending;
     this.release = release.build();
+    Invocation.noteVerdict(this);
   }
 
   /** Counts a failure. The retry policy sets the delay, unless you call {@link #after}. */

@@ -87,6 +87,31 @@ class WorkerWarningsTest extends WithWarnings {
   }
 
   @Test
+  void handlerDropsAVerdict() {
+    final class Constants {
+      static final Verdict LATER = Verdict.snooze(Duration.ofHours(1));
+
+      private Constants() {}
+    }
+
+    worker(job -> switch (job.data()) {
+      case "constant" -> Constants.LATER.getMessage();
+      case "skip" -> Verdict.skip();
+      case "bury" -> throw Verdict.bury("broken");
+      default -> {
+        Verdict.retry("busy").after(Duration.ofHours(1));
+        yield null;
+      }
+    }).build().start();
+    call("constant");
+    call("skip");
+    expectFailure("bury", "broken");
+    expectNoWarning();
+    call("drop");
+    expectOneWarning("error_swallowed", "created a Verdict");
+  }
+
+  @Test
   void workUsesItsJobAfterTheHandlerHasReturned() {
     var jobs = new LinkedBlockingQueue<Job<String>>();
     worker(job -> {
