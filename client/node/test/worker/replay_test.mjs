@@ -18,15 +18,16 @@ async function start(t) {
   const lab = await startLab(t);
   const [queue, child, tries] = [`flow${++queues}`, `child${queues}`, []];
   const id = await lab.add(queue);
-  function act(name, error = new Error(name)) {
+  function act(name, newError) {
     const isFirst = !tries.includes(name);
     tries.push(name);
-    if (isFirst && name.startsWith('bad')) throw error;
+    if (isFirst && name.startsWith('bad')) throw newError(name);
     return name;
   }
-  const step = (job, name, error) => job.step(name, () => act(name, error));
+  const step = (job, name, error) =>
+    job.step(name, () => act(name, () => error ?? new Error(name)));
   async function run(handler, options) {
-    const handlers = { [queue]: handler, [child]: ({ data }) => act(data, new Bury(data)) };
+    const handlers = { [queue]: handler, [child]: ({ data }) => act(data, () => new Bury(data)) };
     await lab.drain(handlers, { maxAttempts: 3, ...options });
     return lab.end(id);
   }
