@@ -38,6 +38,13 @@ step 'dpkg --install holdfast_1.1_*.deb'
 step "test $(property MainPID) != $before && grep 2MiB /etc/holdfast/holdfast.conf"
 take third
 
+echo "# The timer takes an encrypted backup at once"
+step 'holdfast backup key | install -o holdfast -m 600 /dev/stdin /etc/holdfast/backup.key'
+step 'systemctl enable --now holdfast-backup.timer'
+step 'for _ in {1..60}; do compgen -G "/var/backups/holdfast/*.hfb" && break; sleep 1; done'
+step 'holdfast backup verify /var/backups/holdfast/*.hfb --backup-key-file /etc/holdfast/backup.key'
+step '! holdfast backup verify /var/backups/holdfast/*.hfb'
+
 echo "# The unit starts a binary that, like 0.1.0, knows no later flag and does not notify systemd"
 mv /usr/bin/holdfast /usr/bin/holdfast.real
 cat >/usr/bin/holdfast <<'EOF'
@@ -73,7 +80,8 @@ step 'await_property ActiveState failed && property ExecMainStatus | grep 78'
 step 'property NRestarts | grep -x 0'
 kill $!
 
-echo "# Purging the package deletes the jobs"
+echo "# Purging the package deletes the jobs, but not the backups or their key"
 step 'dpkg --purge holdfast'
-step 'test ! -e /var/lib/holdfast && test ! -e /etc/holdfast'
+step 'test ! -e /var/lib/holdfast && test "$(ls -A /etc/holdfast)" = backup.key'
+step 'ls /var/backups/holdfast/*.hfb'
 echo "All steps passed."
