@@ -2,13 +2,14 @@
 
 import collections
 
-from tests.harness.process import run
+from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
-from tests.kubernetes.chart import RELEASED_CHART
+from tests.kubernetes.chart import CHART, RELEASED_CHART
 from tests.kubernetes.cluster_case import ClusterCase
 from tests.kubernetes.control_plane import CORE
 from tests.kubernetes.load import QUEUES
 from tests.kubernetes.release import NODES, operate
+from tools.releasing.checkout import RELEASED
 
 SMALL = "settings.shards=4,backup.enabled=false,readyDelaySeconds=0"
 RESTART = ("kubectl", "rollout", "restart", "statefulset/holdfast")
@@ -29,6 +30,18 @@ class UpdateTest(ClusterCase):
             self.stop_and_start_all_pods()
             with self.under_load(ca):
                 self.release.settled(3)
+
+    def test_upgrade_from_the_last_release(self):
+        with self.scenario(), temporary_folder() as folder:
+            run("git", "archive", f"--output={folder}/chart.tar", list(RELEASED)[-1], CHART)
+            run("tar", "-C", folder, "-xf", f"{folder}/chart.tar")
+            self.release.install(SMALL, chart=f"{folder}/{CHART}")
+            before, claims = self.founders(), self.claims()
+            with self.under_load(self.release.secret("holdfast-tls-1", "ca.crt")):
+                self.release.upgrade(SMALL)
+                self.release.await_rollout()
+            self.assertFalse(before & self.founders())
+            self.assertEqual(claims, self.claims())
 
     def test_stopped_shard(self):
         release = self.release
