@@ -14,6 +14,8 @@
 
 #include "absl/synchronization/blocking_counter.h"
 #include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "replication/transport/testing/test_node.h"
 
 namespace holdfast {
@@ -293,11 +295,20 @@ TEST(PeerTransport, ANodeThatStartsIsDialedBackAtOnce) {
   TestNode patient(options);
   TestNode late(TestOptions(2));
   patient.transport()->SetPeers({{late.id(), late.place()}});
-  // Only the first link's rejection is reported. Those of the others may still be in flight.
-  ASSERT_TRUE(patient.AwaitChange(late.id(), PeerChange::Kind::kRefused)) << "it knows nobody yet";
+  // This waits for one link's rejection. Those of the others may still be in flight.
+  const absl::Time deadline = absl::Now() + absl::Minutes(1);
+  while (patient.transport()->Status()[0].problem != "the node is starting") {
+    ASSERT_LT(absl::Now(), deadline) << patient.transport()->Status()[0].problem;
+    absl::SleepFor(absl::Milliseconds(1));
+  }
   late.transport()->SetPeers({{patient.id(), patient.place()}});
   EXPECT_TRUE(late.AwaitUp(patient.id()));
   EXPECT_TRUE(patient.AwaitUp(late.id()));
+  patient.With([](const Told& told) {
+    for (const PeerChange& change : told.changes) {
+      EXPECT_EQ(change.kind, PeerChange::Kind::kUp) << change.why;
+    }
+  });
 }
 
 TEST(PeerTransport, ThreeNodesReachOneAnother) {

@@ -82,6 +82,7 @@ TransportCore::Changes TransportCore::TakePlaces(PeerPlaces places) {
     it = peers_.erase(it);
   }
   places_ = std::move(places);
+  has_places_ = true;
   return changes;
 }
 
@@ -164,7 +165,10 @@ std::optional<Refusal> TransportCore::Admit(const peer::v1::Hello& hello, Stream
     }
     const auto place = places_.find(node);
     const PeerPlace* known = place == places_.end() ? nullptr : &place->second;
-    if (auto refusal = CheckHello(hello, options_.self, known)) return refusal;
+    if (auto refusal = CheckHello(hello, options_.self, known)) {
+      if (has_places_ || refusal->reason != peer::v1::REFUSAL_REASON_NOT_A_MEMBER) return refusal;
+      return Refusal{peer::v1::REFUSAL_REASON_STOPPING, "the node is starting"};
+    }
     Slot& slot = slots_[{node, kind}];
     const uint64_t incarnation = hello.identity().incarnation();
     const uint64_t epoch = hello.epoch();

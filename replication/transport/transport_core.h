@@ -85,6 +85,7 @@ class TransportCore final : public InboundOwner,
   mutable absl::Mutex mutex_;
   bool started_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_places_ ABSL_GUARDED_BY(mutex_) = false;
   PeerPlaces places_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
   std::map<SlotKey, Slot> slots_ ABSL_GUARDED_BY(mutex_);
