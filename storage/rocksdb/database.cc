@@ -245,8 +245,3 @@ Database::~Database() {
 }
 
 }  // namespace holdfast
-
-// Debian's RocksDB is not instrumented, so the thread sanitizer does not see the atomics by which
-// it hands blocks and files from thread to thread. Called by the sanitizer only.
-extern "C" const char* __tsan_default_suppressions();
-extern "C" const char* __tsan_default_suppressions() { return "race:rocksdb::\n"; }

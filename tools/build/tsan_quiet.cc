@@ -317,7 +317,9 @@ grpc_event __wrap_grpc_completion_queue_pluck(grpc_completion_queue* queue, void
 }  // extern "C"
 
 // A reference count orders the destruction of a stream after its last callback. Debian's copy of
-// that template has no instrumentation, so ThreadSanitizer does not see the count.
+// that template has no instrumentation, so ThreadSanitizer does not see the count. Nor does it see
+// the atomics with which RocksDB hands blocks and files from thread to thread.
 extern "C" const char* __tsan_default_suppressions() {  // NOLINT(bugprone-reserved-identifier)
-  return "race:ServerCallbackReaderWriterImpl::~ServerCallbackReaderWriterImpl\n";
+  return "race:ServerCallbackReaderWriterImpl::~ServerCallbackReaderWriterImpl\n"
+         "race:rocksdb::\n";
 }
