@@ -49,6 +49,10 @@ class Disk:
                     while other.write(bytes(size)):
                         pass
 
+    def take(self, size):
+        with (self.path / "other").open("ab") as other:
+            other.write(bytes(size))
+
     def fill_beside(self, stopped):
         """Fills the disk of a stopped node. Node.start() would free the block of ports.json."""
         (stopped.data / "ports.json").unlink(missing_ok=True)
@@ -241,7 +245,15 @@ class Members(OnSmallDisks):
             disk.fill_beside(node)
         for node in nodes:
             node.start()
-        nodes[0].wait_ready().wait_until(lambda: refuses(nodes[0]))
+
+        def is_full():
+            # A flush may free a segment of the log. The other program takes that, too.
+            if accepts(nodes[0]):
+                for disk in disks:
+                    disk.take(4 * MIB)
+            return refuses(nodes[0])
+
+        nodes[0].wait_ready().wait_until(is_full)
         self.drain(nodes[0], "work", bodies)
         nodes[0].cli("purge", "junk")
         nodes[0].wait_until(lambda: accepts(nodes[0]))
