@@ -134,6 +134,8 @@ class _Job:
     def cancel(self, failure: str = "child:cancelled") -> None:
         if self._active_at == self._world.now:
             raise Undecided("a job is cancelled while it runs")
+        if failure == "timeout" and self._cancelled_at == self._world.now:
+            raise Undecided("a job is cancelled as it times out")
         if self.end.moment is None:
             self._cancelled_at = self._world.now
             self._world.end(self.end, _Failure(failure))

@@ -52,6 +52,8 @@ class Model(unittest.TestCase):
         grandchild = op("start", source=op("call", "g", body=nap(2)))
         for body in (first(op("timer", "t", hours=2), op("call", "c", body=nap(2))),
                      [op("call", "c", timeout=2, body=nap(2) + nap(1))],
+                     [op("call", "c", timeout=2, body=[op("call", "g", timeout=2, body=nap(7))]),
+                      *nap(1)],
                      [*first(op("call", "c", body=[grandchild, *nap(9)]), op("timer", hours=1)),
                       *nap(1), op("call", "late", body=[])],
                      [op("receive", message="never")]):
