@@ -14,8 +14,6 @@
 
 #include "absl/synchronization/blocking_counter.h"
 #include "absl/synchronization/notification.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "replication/transport/testing/test_node.h"
 
 namespace holdfast {
@@ -296,11 +294,7 @@ TEST(PeerTransport, ANodeThatStartsIsDialedBackAtOnce) {
   TestNode late(TestOptions(2));
   patient.transport()->SetPeers({{late.id(), late.place()}});
   // This waits for one link's rejection. Those of the others may still be in flight.
-  const absl::Time deadline = absl::Now() + absl::Minutes(1);
-  while (patient.transport()->Status()[0].problem != "the node is starting") {
-    ASSERT_LT(absl::Now(), deadline) << patient.transport()->Status()[0].problem;
-    absl::SleepFor(absl::Milliseconds(1));
-  }
+  ASSERT_TRUE(patient.AwaitProblem("the node is starting"));
   late.transport()->SetPeers({{patient.id(), patient.place()}});
   EXPECT_TRUE(late.AwaitUp(patient.id()));
   EXPECT_TRUE(patient.AwaitUp(late.id()));

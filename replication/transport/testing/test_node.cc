@@ -3,6 +3,7 @@
 #include <grpc/grpc.h>
 
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "replication/transport/record.h"
 #include "rpc/method_table.h"
@@ -164,6 +165,15 @@ bool TestNode::Await(const std::function<bool(const Told&)>& predicate) {
   absl::MutexLock lock(&mutex_);
   const auto holds = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return predicate(told_); };
   return mutex_.AwaitWithTimeout(absl::Condition(&holds), kTooLong);
+}
+
+bool TestNode::AwaitProblem(const std::string& problem) {
+  constexpr absl::Duration kPause = absl::Milliseconds(5);
+  for (absl::Duration waited; waited < kTooLong; waited += kPause) {
+    if (transport_->Status()[0].problem == problem) return true;
+    absl::Notification().WaitForNotificationWithTimeout(kPause);
+  }
+  return false;
 }
 
 bool TestNode::AwaitChange(NodeId peer, PeerChange::Kind kind, size_t times) {

@@ -77,6 +77,8 @@ class TestNode {
   }
   bool AwaitChange(NodeId peer, PeerChange::Kind kind, size_t times = 1);
   bool AwaitMessages(size_t count);
+  // Polls the first peer's status, because the loops are not told of every problem.
+  bool AwaitProblem(const std::string& problem);
 
  private:
   class Handler;
