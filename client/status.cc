@@ -34,7 +34,9 @@ absl::Status FromGrpcAt(const std::string& endpoint, const grpc::Status& status)
   absl::Status foreign(absl::IsUnavailable(plain) ? plain.code() : absl::StatusCode::kUnknown,
                        absl::StrCat(endpoint, " responded, but not as Holdfast (", *response,
                                     "). Check the address, and any proxy in front of it."));
-  foreign.SetPayload(kForeignCodeUrl, absl::Cord(absl::StatusCodeToString(plain.code())));
+  // Not a temporary: clang 18 and later cannot link gcc's Cord(std::string&&).
+  const std::string code = absl::StatusCodeToString(plain.code());
+  foreign.SetPayload(kForeignCodeUrl, absl::Cord(code));
   return foreign;
 }
 

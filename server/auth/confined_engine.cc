@@ -373,8 +373,9 @@ ExecuteResult ConfinedEngine::Refuse(const Excess& excess, std::string_view queu
   Audit(failure, queue);
   ExecuteResult result;
   result.status = absl::ResourceExhaustedError(failure.message);
-  result.status.SetPayload(kIdentityLimitPayload,
-                           absl::Cord(absl::StrCat(excess.limit, " ", excess.unit)));
+  // Not a temporary: clang 18 and later cannot link gcc's Cord(std::string&&).
+  const std::string limit = absl::StrCat(excess.limit, " ", excess.unit);
+  result.status.SetPayload(kIdentityLimitPayload, absl::Cord(limit));
   result.retry_after = failure.retry_after;
   return result;
 }
