@@ -44,8 +44,11 @@ class TwoVersions(unittest.TestCase):
 
     def test_calls_run_once_before_and_after_the_upgrade(self) -> None:
         nodes = self.enterContext(Nodes(RELEASED, 3, "--shards=1"))
-        if nodes[0].stubs[2].GetCluster(v1.GetClusterRequest()).feature_level >= 7:
+        level = nodes[0].stubs[2].GetCluster(v1.GetClusterRequest()).feature_level
+        if level >= 7:
             self.skipTest("that binary knows slots")
+        if level <= 1:
+            self.skipTest("that binary's reserves have no request ids")
         new, old = nodes[0], nodes[1]
         new.binary = HOLDFAST
         new.restart().wait_ready()

@@ -26,7 +26,7 @@ def upgrade(node):
 class TwoVersions(unittest.TestCase):
     def test_refusals_are_clear_and_old_jobs_are_pushed_after_the_upgrade(self):
         nodes = self.enterContext(Cluster(RELEASED, 3, shards=1))
-        if nodes[0].ask("cluster", "status", codes=ANY_CODE)["feature_level"] != 5:
+        if nodes[0].ask("cluster", "status", codes=ANY_CODE).get("feature_level") != 5:
             self.skipTest("that binary is not of feature level 5")
         new, old, receiver = upgrade(nodes[0]), nodes[1], Receiver(self)
         api, subscribe = Api(new), ("queue", "set", "q", "--push", receiver.url())

@@ -28,9 +28,12 @@ class TwoVersions(unittest.TestCase):
         self.assertIn("status.json", bundle.files)
         self.assertNotIn("unknown", bundle.files["summary.txt"])
         self.assertIn("node 3: the node at the endpoint is too old", bundle.stderr)
+        expected = CLUSTER_FILES | files_of(3)
+        if "placement" not in run(RELEASED, "cluster", "--help").stdout:
+            expected -= {"placement.json", "node-3/placement.json"}
         for endpoint in (new.address, nodes.endpoints):
             bundle = take(new, "--endpoint", endpoint)
-            self.assertEqual(set(bundle.files), CLUSTER_FILES | files_of(3))
+            self.assertEqual(set(bundle.files), expected)
             self.assertIn("node 1: its version is too old", bundle.files["summary.txt"])
 
         done = new.cli("cluster", "tune", "--log-level=debug", codes=[1])
