@@ -234,10 +234,14 @@ TEST_F(HandlerWarningsTest, EndlessWorkerWarnsIfSigtermWouldKillIt) {
   const int original = dup(STDERR_FILENO);
   ASSERT_GE(original, 0);
   dup2(ends[1], STDERR_FILENO);
-  std::string log(1000, ' ');
+  std::string log;
   Worker worker(&client_, {.queues = {"q"}}, [&](const WorkItem&) {
     pollfd readable = {.fd = ends[0], .events = POLLIN, .revents = 0};
-    EXPECT_TRUE(poll(&readable, 1, 30'000) == 1 && read(ends[0], log.data(), log.size()) > 0);
+    // Newer versions of glibc write the line in pieces.
+    char byte = 0;
+    while (byte != '\n' && poll(&readable, 1, 30'000) == 1 && read(ends[0], &byte, 1) == 1) {
+      log += byte;
+    }
     worker.Stop();
     return Verdict::Done();
   });

@@ -9,6 +9,7 @@ holdfast_package(
         "push_header_rules.cc",
         "push_header_rules.h",
     ],
+    test_deps = ["@curl"],
     unit = "services",
     deps = [
         ":rules",
