@@ -17,6 +17,7 @@ holdfast_package(
             ],
             "tags": ["no-tsan"],
         },
+        "message_maker_test": {"data": ["//proto/holdfast/v1:v1_descriptor_set.pb"]},
     },
     deps = [
         "//base",

@@ -15,6 +15,11 @@ namespace pb = google::protobuf;
 
 // Of a text in bytes or a field in elements, unless it is to be too large for a message.
 constexpr uint64_t kSizeMax = 70'000;
+// Lists within lists multiply, so they stop growing once a message takes this much memory. It is
+// twice a server's limit, so that some messages are still too large.
+constexpr uint64_t kMemoryBytesMax = 32 << 20;
+// The memory of a value, roughly, apart from its text.
+constexpr uint64_t kValueBytes = 100;
 
 bool TakesRequestId(const pb::Message& message) {
   return message.GetDescriptor()->FindFieldByName("request_id") != nullptr;
@@ -30,6 +35,7 @@ bool HasRequestId(const pb::Message& message) {
 
 std::unique_ptr<pb::Message> MessageMaker::Make(const Method& method, int position) {
   position_ = position;
+  bytes_ = 0;
   const uint64_t kind = prng_.Below(20);
   wrong_per_mille_ = kind < 14 ? 0 : kind < 19 ? 40 : 400;
   std::unique_ptr<Message> message = api_->NewMessage(method.input);
@@ -70,19 +76,22 @@ void MessageMaker::Fill(Message* message) {
 }
 
 void MessageMaker::FillField(Message* message, const Field* field) {
-  uint64_t count = field->is_repeated() ? Count(api_->GuideTo(field)) : 1;
-  for (; count > 0; --count) PutValue(message, field);
+  if (!field->is_repeated()) return PutValue(message, field);
+  uint64_t count = Count(api_->GuideTo(field));
+  for (; count > 0 && bytes_ < kMemoryBytesMax; --count) PutValue(message, field);
 }
 
 void MessageMaker::PutValue(Message* message, const Field* field) {
   const pb::Reflection* const to = message->GetReflection();
   const bool add = field->is_repeated();
+  bytes_ += kValueBytes;
   switch (field->cpp_type()) {
     case Field::CPPTYPE_MESSAGE:
       return FillPart(add ? to->AddMessage(message, field) : to->MutableMessage(message, field),
                       field, *message);
     case Field::CPPTYPE_STRING: {
       std::string text = field->type() == Field::TYPE_BYTES ? Body() : Text(field);
+      bytes_ += text.size();
       return add ? to->AddString(message, field, std::move(text))
                  : to->SetString(message, field, std::move(text));
     }
@@ -125,6 +134,7 @@ void MessageMaker::FillPart(Message* part, const Field* field, const Message& wh
   // Leases and the like are worth most as they were received; requests are mostly to be new.
   const uint64_t quarters = TakesRequestId(*part) ? 1 : 3;
   if (prng_.Chance(quarters, 4) && seen_->Fill(part, &prng_)) {
+    bytes_ += part->SpaceUsedLong();
     if (prng_.Chance(1, 8)) Vary(part);
     return;
   }

@@ -1,6 +1,7 @@
 // Makes requests from their descriptors: most within all documented bounds, so that they reach the
 // queue, some just outside, a few senseless; and repeats of earlier ones with other content.
 //
+// Bounds: a message's lists stop growing at about 32 MiB.
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_TESTS_FUZZ_MESSAGE_MAKER_H_
@@ -58,6 +59,7 @@ class MessageMaker {
   Prng prng_;
   uint64_t wrong_per_mille_ = 0;
   int position_ = 0;
+  uint64_t bytes_ = 0;  // of the message that is being made
   uint64_t request_ids_ = 0;
 };
 
