@@ -91,8 +91,10 @@ class DiskFaultTest : public ::testing::Test {
   }
 
   void ExpectLogSays(const std::string& what) {
-    const std::string log = server_->process().Log();
-    EXPECT_TRUE(absl::StrContains(absl::AsciiStrToLower(log), what)) << log;
+    const auto is_logged = [&] {
+      return absl::StrContains(absl::AsciiStrToLower(server_->process().Log()), what);
+    };
+    EXPECT_TRUE(WaitUntil(is_logged, kTimeout)) << server_->process().Log();
   }
 
   void ExpectStopsWithError() {
