@@ -7,7 +7,9 @@ holdfast_package(
     optimize = True,
     deps = [
         "//base",
+        "//base:monotonic_time",
         "//base:pure",
+        "@absl",
     ],
 )
 

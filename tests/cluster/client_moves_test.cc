@@ -7,10 +7,10 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "gtest/gtest.h"
 #include "tests/harness/static_cluster.h"
-#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast {

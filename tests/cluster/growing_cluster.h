@@ -15,11 +15,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/testing/free_address.h"
+#include "base/testing/wait.h"
 #include "gtest/gtest.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
 #include "tests/cluster/connection.h"
 #include "tests/harness/server_process.h"
-#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {

@@ -13,9 +13,9 @@
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "base/testing/free_address.h"
+#include "base/testing/wait.h"
 #include "gtest/gtest.h"
 #include "tests/harness/server_process.h"
-#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast {

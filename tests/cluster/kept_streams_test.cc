@@ -8,10 +8,10 @@
 #include <functional>
 #include <thread>
 
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "gtest/gtest.h"
 #include "tests/harness/static_cluster.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "tests/harness/wait.h"
+#include "base/testing/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {

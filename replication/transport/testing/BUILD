@@ -9,6 +9,7 @@ holdfast_package(
     deps = [
         "//base",
         "//base:pure",
+        "//base/testing",
         "//proto/holdfast/peer/v1:peer",
         "//replication/raft",
         "//replication/transport",

@@ -3,8 +3,8 @@
 #include <grpc/grpc.h>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/notification.h"
 #include "base/check.h"
+#include "base/testing/wait.h"
 #include "replication/transport/record.h"
 #include "rpc/method_table.h"
 #include "server/net/dial/http2_dialer.h"
@@ -168,12 +168,7 @@ bool TestNode::Await(const std::function<bool(const Told&)>& predicate) {
 }
 
 bool TestNode::AwaitProblem(const std::string& problem) {
-  constexpr absl::Duration kPause = absl::Milliseconds(5);
-  for (absl::Duration waited; waited < kTooLong; waited += kPause) {
-    if (transport_->Status()[0].problem == problem) return true;
-    absl::Notification().WaitForNotificationWithTimeout(kPause);
-  }
-  return false;
+  return testing::WaitUntil([&] { return transport_->Status()[0].problem == problem; }, kTooLong);
 }
 
 bool TestNode::AwaitChange(NodeId peer, PeerChange::Kind kind, size_t times) {

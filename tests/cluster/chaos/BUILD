@@ -72,6 +72,7 @@ cc_binary(
     deps = [
         ":library",
         "//base",
+        "//base/testing",
         "//tests/cluster",
         "//tests/harness",
         "//tests/support",

@@ -20,11 +20,11 @@
 #include "absl/time/clock.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 #include "tests/harness/server_process.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

@@ -6,11 +6,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "client/duration.h"
 #include "client/status.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

@@ -15,11 +15,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/group_load.h"
 #include "tests/cluster/chaos/verdict.h"
 #include "tests/cluster/workload.h"
-#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {

@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "client/duration.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 #include "tests/cluster/chaos/cluster.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

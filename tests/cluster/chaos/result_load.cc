@@ -16,11 +16,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "client/duration.h"
 #include "client/status.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

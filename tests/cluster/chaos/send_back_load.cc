@@ -7,13 +7,13 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "client/duration.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 #include "tests/cluster/chaos/travel_audit.h"
-#include "tests/harness/wait.h"
 #include "tests/support/checkers.h"
 
 namespace holdfast::testing {

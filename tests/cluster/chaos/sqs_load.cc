@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "tests/cluster/chaos/sqs_client.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 #include "tests/cluster/chaos/lasting_faults.h"
@@ -16,7 +17,6 @@
 #include "tests/cluster/chaos/travel_log.h"
 #include "tests/cluster/workload.h"
 #include "tests/harness/server_process.h"
-#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {

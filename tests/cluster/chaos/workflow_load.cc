@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
+#include "base/testing/wait.h"
 #include "client/client.h"
 #include "client/duration.h"
 #include "client/status.h"
@@ -19,7 +20,6 @@
 #include "tests/cluster/chaos/travel_audit.h"
 #include "tests/cluster/chaos/workflow_checkers.h"
 #include "tests/cluster/chaos/workflow_plan.h"
-#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {

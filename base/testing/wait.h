@@ -1,7 +1,7 @@
 // Waiting for a condition instead of a time.
 
-#ifndef HOLDFAST_TESTS_HARNESS_WAIT_H_
-#define HOLDFAST_TESTS_HARNESS_WAIT_H_
+#ifndef HOLDFAST_BASE_TESTING_WAIT_H_
+#define HOLDFAST_BASE_TESTING_WAIT_H_
 
 #include <algorithm>
 
@@ -32,4 +32,4 @@ inline constexpr absl::Duration kWaitPatience = absl::Minutes(2);
 
 }  // namespace holdfast::testing
 
-#endif  // HOLDFAST_TESTS_HARNESS_WAIT_H_
+#endif  // HOLDFAST_BASE_TESTING_WAIT_H_
