@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 
+#include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "queue/model/command.h"
 #include "queue/model/outcome.h"

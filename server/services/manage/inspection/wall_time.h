@@ -9,6 +9,7 @@
 
 #include <cstdint>
 
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 
