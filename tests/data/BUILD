@@ -37,8 +37,10 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),
     main = name + ".py",
-    # The nodes run with libfaketime.
+    # The nodes run with libfaketime. The recordings name a subscriber at a fixed address, so two
+    # runs at once need separate networks.
     tags = [
+        "block-network",
         "no-tsan",
         "preloads",
     ],
