@@ -16,7 +16,9 @@ uint32_t RandomHistory::KeepSeconds() {
 
 std::string_view RandomHistory::Word() {
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
-  return prng_.Chance(1, 4) ? "" : kLetters.substr(prng_.Below(26), prng_.Between(1, 9));
+  if (prng_.Chance(1, 4)) return "";
+  const uint64_t first = prng_.Below(26);
+  return kLetters.substr(first, prng_.Between(1, 9));
 }
 
 ResultView RandomHistory::Result() {
