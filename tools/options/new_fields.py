@@ -16,7 +16,7 @@ from tools.options.table import Option, TableError, read_code
 # Version 0.1.0 lacks this level. A call of WaitForJob tells whether a node has it.
 PROBED_LEVEL = 6
 # For each later level, the first version that has it. GetNodeInfo returns a node's version.
-FIRST_VERSIONS = {7: "0.3.0", 8: "0.4.0"}
+FIRST_VERSIONS = {7: "0.3.0", 8: "0.4.0", 9: "0.5.0"}
 
 # The fields of a job and the options of a queue have their levels in their tables.
 LEVELS = {

@@ -7,6 +7,7 @@ from typing import Any, Callable
 FIRST_VERSIONS = {
     7: (0, 3, 0),
     8: (0, 4, 0),
+    9: (0, 5, 0),
 }
 
 

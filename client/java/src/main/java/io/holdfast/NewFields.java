@@ -35,7 +35,8 @@ import java.util.Map;
 final class NewFields {
   static final Map<Integer, int[]> FIRST_VERSIONS = Map.of(
       7, new int[] {0, 3, 0},
-      8, new int[] {0, 4, 0});
+      8, new int[] {0, 4, 0},
+      9, new int[] {0, 5, 0});
 
   private NewFields() {}
 
