@@ -77,6 +77,17 @@ holdfast_python_test(
     main = "python_methods.py",
 )
 
+holdfast_python_test(
+    name = "python_descriptors_test",
+    size = "small",
+    args = ["--check"],
+    data = API_SOURCES + [
+        "//client/python:holdfast_queue/protocol.binpb",
+        "//proto/google/rpc:sources",
+    ],
+    main = "python_descriptors.py",
+)
+
 # Puts this folder on the include path, so that "holdfast/v1/job.pb.h" is found: generated code
 # includes what its .proto file imports by that path.
 cc_library(

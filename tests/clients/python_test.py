@@ -60,17 +60,16 @@ def run(*command, **kwargs):
 
 
 def copy_sources(folder):
-    """Bazel's sources are links, and read-only."""
-    for part in (PACKAGE, pathlib.Path("proto")):
-        shutil.copytree(ROOT / part, folder / part,
-                        ignore=shutil.ignore_patterns("protocol.binpb", "*.egg-info", "build"))
+    """Copies only the library's folder, as a Dockerfile would. Bazel's sources are read-only."""
+    shutil.copytree(ROOT / PACKAGE, folder / PACKAGE,
+                    ignore=shutil.ignore_patterns("*.egg-info", "build"))
 
 
 def build(python, folder):
     """Returns the wheel."""
     copy_sources(folder)
     run(python, *INSTALL, "build", "setuptools>=61", "wheel")
-    # Without isolation there is less to download: protoc is here, so grpcio-tools is not needed.
+    # Without isolation there is less to download.
     run(python, "-m", "build", "--no-isolation", "--skip-dependency-check",
         "--outdir", folder / "dist", folder / PACKAGE, stdout=subprocess.DEVNULL)
     (wheel,) = (folder / "dist").glob("*.whl")
@@ -89,6 +88,7 @@ def check_contents(wheel):
 
 def check_stubs(python, folder):
     """The stubs of docs/clients.md work beside Google's package and ours."""
+    shutil.copytree(ROOT / "proto", folder / "proto")
     (folder / "OUT").mkdir()
     pages.shell(pages.commands(pages.section("clients", "Generate the stubs"))[0], folder)
     imports = ("import holdfast_queue, holdfast.v1.holdfast_pb2_grpc\n"

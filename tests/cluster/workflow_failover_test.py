@@ -38,9 +38,6 @@ def build_library(folder: pathlib.Path) -> None:
     shutil.copytree("client/python/holdfast_queue", folder / "holdfast_queue")
     proto = pathlib.Path("proto")
     run("protoc", "-Iproto", f"--python_out={folder}", *proto.glob("google/rpc/*.proto"))
-    packages = ("v1", "push/v1", "schedule/v1", "manage/v1")
-    run("protoc", "-Iproto", f"--descriptor_set_out={folder}/holdfast_queue/protocol.binpb",
-        *(file for name in packages for file in proto.glob(f"holdfast/{name}/*.proto")))
 
 
 def evaluate_tree(number: int, levels: int, result: Any) -> Any:

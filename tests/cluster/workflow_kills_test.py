@@ -33,12 +33,11 @@ ROOT_KILLS_MIN = 6
 
 def install_library(folder: pathlib.Path) -> pathlib.Path:
     """Returns a Python that has this checkout's library."""
-    for part in ("client/python", "proto"):
-        shutil.copytree(part, folder / part,
-                        ignore=shutil.ignore_patterns("*.egg-info", "build"))
+    shutil.copytree("client/python", folder / "client/python",
+                    ignore=shutil.ignore_patterns("*.egg-info", "build"))
     run(sys.executable, "-m", "venv", "--system-site-packages", folder / "venv")
     python = folder / "venv/bin/python"
-    # Without isolation there is less to download: protoc is here, so grpcio-tools is not needed.
+    # Without isolation there is less to download.
     for package in ("wheel", folder / "client/python"):
         run(python, "-m", "pip", "install", "--no-compile", "--no-build-isolation", package,
             timeout_s=600)

@@ -30,6 +30,8 @@ def _target_exists(tree, package, name):
         folder = package[:-3].rstrip("/")
         return folder == "" or tree.has(folder)
     build = f"{package}/BUILD" if package else "BUILD"
+    if tree.has(f"{build}.bazel"):
+        build += ".bazel"
     if build not in tree.paths():
         return False
     name = name or package.rpartition("/")[2]

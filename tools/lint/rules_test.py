@@ -364,6 +364,8 @@ class Readmes(RuleTest):
                                "no such target")
         right = self.readme("`bazel test //queue:job_test //queue/... //...`")
         self.assert_clean(readmes, files | {"README.md": right})
+        files["queue/BUILD.bazel"] = files.pop("queue/BUILD")
+        self.assert_clean(readmes, files | {"README.md": right})
 
     def test_files_that_do_not_exist_are_caught(self):
         files = {"tools/run": "", "tools/README.md": self.readme(), "docs/README.md": self.readme(),

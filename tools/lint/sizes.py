@@ -16,7 +16,7 @@ LINE_COLUMNS_MAX = 100
 # A word that cannot be broken, such as an address or a mangled name, may stand out.
 _UNBREAKABLE = re.compile(r"\S{60}")
 
-_CODE = (".cc", ".h", ".proto", ".py", ".bzl", "BUILD")
+_CODE = (".cc", ".h", ".proto", ".py", ".bzl", "BUILD", "BUILD.bazel")
 
 
 def check(tree):

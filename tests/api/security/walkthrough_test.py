@@ -29,9 +29,6 @@ def install_packages(root: pathlib.Path) -> None:
     (root / "node_modules").mkdir()
     (root / "node_modules/holdfast").symlink_to(root / "client/node")
     shutil.copytree("client/python/holdfast_queue", root / "holdfast_queue")
-    protos = root.glob("proto/holdfast/**/*.proto")
-    subprocess.run(["protoc", f"-I{root}/proto", f"-o{root}/holdfast_queue/protocol.binpb",
-                    *protos], check=True)
     # This stands in for googleapis-common-protos, so the test needs no network.
     subprocess.run(["protoc", f"-I{root}/proto", f"--python_out={root}",
                     *root.glob("proto/google/rpc/*.proto")], check=True)

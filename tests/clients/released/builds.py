@@ -13,7 +13,7 @@ DJANGO = ("django==5.2.20", "django-tasks==0.12.0")
 # These JVMs end before the optimizing compiler pays off.
 QUICK_JVM = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 TIMEOUT_S = 1800
-_BUILT = ("node_modules", "dist", "generated", "target", "build", "*.egg-info", "protocol.binpb")
+_BUILT = ("node_modules", "dist", "generated", "target", "build", "*.egg-info")
 
 
 def run(*command: object, env: Mapping[str, str] | None = None, **options: Any) -> str:
@@ -40,7 +40,7 @@ def python(checkout: pathlib.Path, folder: pathlib.Path, *packages: str) -> path
     interpreter = folder / "venv/bin/python"
     install = (interpreter, "-m", "pip", "install", "--no-compile")
     run(*install, "setuptools>=61", "wheel", *DJANGO, *packages)
-    # Without isolation, the build uses this machine's protoc instead of downloading one.
+    # Without isolation, releases up to 0.4.0 use this machine's protoc instead of downloading one.
     run(*install, "--no-build-isolation", _copy(checkout, "client/python", folder))
     return interpreter
 
