@@ -11,6 +11,7 @@ RULES = [
     "format",
     "includes",
     "layout",
+    "letter_case",
     "macros",
     "mentions",
     "names",
@@ -40,6 +41,13 @@ holdfast_python_test(
     size = "small",
     srcs = _LIBRARY,
     main = "layout_test.py",
+)
+
+holdfast_python_test(
+    name = "letter_case_test",
+    size = "small",
+    srcs = _LIBRARY,
+    main = "letter_case_test.py",
 )
 
 holdfast_python_test(
