@@ -1,7 +1,7 @@
 // The warnings that the library finds without a server, each beside a correct program.
 
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
@@ -88,7 +88,7 @@ const CASES = [
     'work_left_running',
     [
       [async () => [1, 2].forEach(async (ms) => await pause(ms))],
-      [() => void readFile(CHILD)],
+      [() => void stat(CHILD)], // Node 26 does not list readFile among its active resources.
       [CHILD, { processes: true, data: { leaves: true } }],
     ],
     [

@@ -29,7 +29,10 @@ async function listen(t, server = createServer(), port = 0, host = '127.0.0.1') 
     stream.on('error', () => {});
     if (headers[':path'] !== '/held') echo(stream);
   });
-  t.after(() => server.close().sockets.forEach((socket) => socket.destroy()));
+  t.after(() => {
+    server.close();
+    for (const socket of server.sockets) socket.destroy();
+  });
   await once(server.listen(port, host), 'listening');
   return Object.assign(server, { port: server.address().port });
 }

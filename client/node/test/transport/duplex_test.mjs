@@ -81,7 +81,7 @@ test('a refused connection and a cancel during the connect end the stream', LIMI
   const { server, endpoint } = await listen(t);
   const target = { endpoint, credentials: new Credentials(), path: '/echo', deadlineMs: 1 };
   assert.match(await new Promise((ended) => new Duplex(target, { ended }).halfClose()), /./);
-  await once(server.close(), 'close');
+  await new Promise((closed) => server.close(closed));
   assert.match(await new Promise((ended) => new Duplex(target, { ended })), /ECONNREFUSED/);
 });
 
