@@ -165,6 +165,36 @@
   </build>
 
   <profiles>
+    <profile>
+      <id>outside-a-clone</id>
+      <activation>
+        <file>
+          <missing>${basedir}/../../proto/holdfast/v1/holdfast.proto</missing>
+        </file>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.5.0</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <alwaysFail>
+                      <message>This build needs the repository's folder proto in ../../proto. Copy it too, or build in a clone.</message>
+                    </alwaysFail>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- Adds the jars with the sources and the Javadoc. -->
     <profile>
       <id>release</id>

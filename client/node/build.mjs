@@ -192,6 +192,22 @@ function prune() {
   console.log(`built ${needed.size} files in ${relative(process.cwd(), DIST) || '.'}`);
 }
 
+/** Exits unless the build has its inputs and its tools. */
+function checkInputs() {
+  const needs = [
+    [
+      join(PROTOS, 'holdfast/v1/holdfast.proto'),
+      `Copy the repository's folder proto to ${resolve(PROTOS)}, or build in a clone.`,
+    ],
+    [join(ROOT, 'node_modules/ts-proto'), `Run \`npm ci\` in ${ROOT} first.`],
+  ];
+  const missing = needs.filter(([path]) => !existsSync(path));
+  for (const [path, advice] of missing)
+    console.error(`could not build holdfast: ${path} is missing. ${advice}`);
+  if (missing.length > 0) process.exit(1);
+}
+
+checkInputs();
 rmSync(DIST, { recursive: true, force: true });
 rmSync(GENERATED, { recursive: true, force: true });
 mkdirSync(GENERATED, { recursive: true });

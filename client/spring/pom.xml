@@ -168,6 +168,37 @@
   </build>
 
   <profiles>
+    <!-- Maven skips a missing resource folder, so the jar would lack the outbox's schema. -->
+    <profile>
+      <id>outside-a-clone</id>
+      <activation>
+        <file>
+          <missing>${basedir}/../go/outbox/schema.sql</missing>
+        </file>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.5.0</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <alwaysFail>
+                      <message>This build needs the repository's folder client/go/outbox in ../go/outbox. Copy it too, or build in a clone.</message>
+                    </alwaysFail>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <id>check</id>
       <properties>

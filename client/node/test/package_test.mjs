@@ -2,9 +2,9 @@
 // against a real node.
 
 import assert from 'node:assert/strict';
-import { execFile, execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -97,6 +97,18 @@ test('the package has nothing but the library', () => {
     (name) => !/^([a-z_1/]+(\.js|\.d\.ts)?|[a-z_]+\.mjs|index\.d\.mts)$/.test(name),
   );
   assert.deepEqual(kinds, []);
+});
+
+test('a copy of this folder alone cannot be packed, and says what it needs', (t) => {
+  const copy = mkdtempSync(join(tmpdir(), 'holdfast-alone-'));
+  t.after(() => rmSync(copy, { recursive: true }));
+  const cwd = join(copy, 'client/node');
+  for (const file of ['package.json', 'build.mjs']) cpSync(join(PACKAGE, file), join(cwd, file));
+  const options = { cwd, encoding: 'utf8', timeout: 100_000 };
+  const { status, stderr } = spawnSync('npm', ['pack', '--ignore-scripts=false'], options);
+  assert.match(stderr, /Copy the repository's folder proto to .*proto, or build in a clone/);
+  assert.match(stderr, /Run `npm ci` in .*node first/);
+  assert.equal(status, 1);
 });
 
 test('ES modules', () => works('esm.mjs', `import { Client, Worker } from 'holdfast';${PROGRAM}`));
