@@ -11,7 +11,7 @@ import { PATIENCE_MS } from '../harness/harness.mjs';
 const { SITE, WITH_LIBRARIES } = process.env;
 const url = (path) => pathToFileURL(join(SITE, path)).href;
 
-// The pages that 0.1.0 to 0.3.0 name in messages, comments, alerts and charts, and what a reader
+// The pages that 0.1.0 to 0.4.0 name in messages, comments, alerts and charts, and what a reader
 // who follows them looks for. Never remove a line.
 const NAMED_BY_RELEASES = {
   apply: 'holdfast export',
@@ -40,19 +40,24 @@ const NAMED_BY_RELEASES = {
   'leader-hints': 'header',
   monitoring: 'alert',
   operations: 'members',
+  production: 'cluster',
   push: 'secret',
   'queue-options': 'max_jobs',
   'reference/alerts': 'alert',
   'reference/clients': 'typed JSON',
   'reference/connections': 'endpoint',
+  'reference/warnings': 'delay_beyond_ttl',
+  'reference/workflows': 'The protocol',
   scaling: 'shard',
   schedules: 'cron',
   security: 'token',
   settings: 'listen',
   sqs: 'SQS',
   tls: 'plaintext',
+  topics: 'filter',
   transactions: 'relay',
   troubleshooting: 'disk',
+  warnings: 'silence',
   workflows: 'batch',
 };
 

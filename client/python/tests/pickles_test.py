@@ -85,9 +85,10 @@ class Pickles(unittest.TestCase):
         self.assertIn("holdfast_queue._job._flow_parts", names)
 
     def test_stored_classes_keep_their_released_names(self) -> None:
-        for old in self.releases:
+        moved = {hq.Client, hq.Job, hq.Worker, hq.trace_jobs}  # in 0.4.0
+        for file, old in zip(self.files, self.releases):
             renamed = {one for path, one in old["names"].items() if path_of(one) != path}
-            self.assertEqual(renamed, {hq.Client, hq.Job, hq.Worker, hq.trace_jobs})
+            self.assertEqual(renamed, moved if file.stem in ("0.2.0", "0.3.0") else set(), file)
 
     def test_tools_find_the_source_and_the_types_of_each_class(self) -> None:
         for kind in filter(inspect.isclass, (getattr(hq, name) for name in hq.__all__)):

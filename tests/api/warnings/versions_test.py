@@ -22,6 +22,12 @@ def switch(node, binary):
 
 
 class TwoVersions(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        with Nodes(RELEASED, 1, "--shards=1") as nodes:
+            if nodes[0].ask("cluster", "status", codes=range(10))["feature_level"] >= 8:
+                raise unittest.SkipTest("that binary knows warnings")
+
     def check_upgrade(self, nodes):
         new, old = nodes[0], nodes[1]
         switch(new, HOLDFAST)

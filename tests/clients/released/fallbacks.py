@@ -38,9 +38,7 @@ def build(language: str, folder: pathlib.Path) -> list[object]:
 def check_run(server: str, language: str, run: str, program: Sequence[object]) -> None:
     if (variables := PATHS[language].get(run.removeprefix("old-"))) is None:
         return
-    left_out = {"warnings"} if run.startswith("old-") else set()  # 0.3.0 sends none.
-    if "HOLDFAST_WARNINGS=error" in variables:
-        left_out.update(WITH_WARNINGS)
+    left_out = WITH_WARNINGS if "HOLDFAST_WARNINGS=error" in variables else ()
     print(f"=== {language}: {run}", flush=True)
     library.check(server, language, ["env", *variables, *map(str, program)], long=True,
                   parts=[part for part in library.PARTS if part not in left_out])

@@ -28,7 +28,10 @@ from tests.harness.process import Process
 RELEASE = pathlib.Path.cwd()
 STARTERS = RELEASE / "cli/init/starters"
 # The other parts of the suite repeat the same calls under faults.
-SUITE = [part for part in library.PARTS if part in ("features", "abilities", "handler_endings")]
+SUITE = [part for part in library.PARTS
+         if part in ("features", "abilities", "handler_endings", "warnings")]
+# Since 0.4.0, a release has examples of workflows, and an interpreter for each library.
+HAS_WORKFLOWS = (RELEASE / "tests/clients/workflows").exists()
 Command = Sequence[object]
 
 CPP_BUILD = """\
@@ -82,14 +85,27 @@ def check_suite(holdfast: str, language: str, command: Command) -> None:
                   parts=[*SUITE, "endings"])
 
 
+def check_interpreter(holdfast: str, language: str, command: Command) -> None:
+    """The release's interpreter calls the whole API for workflows, and must match its model."""
+    from tests.clients.workflows import compare, generator
+    compare.check(holdfast, command,
+                  generator.Dialect(has_native_races=language in ("python", "node")))
+    passed(f"{language}: the interpreter")
+
+
 def python(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
-    interpreter = builds.python(ROOT, folder, "pytest", "opentelemetry-sdk")
+    interpreter = builds.python(ROOT, folder, "pytest", "opentelemetry-sdk", "fastapi", "uvicorn")
     starter = STARTERS / "python"
     check_starter(holdfast, "python", [interpreter, starter / "producer.py"],
                   [interpreter, starter / "worker.py"])
     run(interpreter, "client/python/tests/pages_test.py", holdfast)
     run(interpreter, "client/python/tests/push_test.py", holdfast)
     starters.check_secure(holdfast, [str(interpreter), "client/python/examples/secure.py"])
+    if HAS_WORKFLOWS:
+        for name in ("patterns", "web"):
+            run(interpreter, f"client/python/tests/worker/{name}_test.py", holdfast,
+                env={"PYTHONPATH": f"{RELEASE}:{RELEASE}/client/python/tests"})
+        check_interpreter(holdfast, "python", [interpreter, "client/python/tests/interpreter.py"])
     passed("python: the examples")
     check_suite(holdfast, "python", [interpreter, "client/python/tests/conformance.py"])
     return signatures.read_python(interpreter)
@@ -130,6 +146,9 @@ def node(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     for test in ("docs", "push"):
         run("node", f"test/{test}_test.mjs", cwd=package, env={"HOLDFAST_BIN": holdfast})
     starters.check_secure(holdfast, ["node", str(package / "examples/secure.mjs")])
+    if HAS_WORKFLOWS:
+        run("node", "test/worker/patterns_test.mjs", cwd=package, env={"HOLDFAST_BIN": holdfast})
+        check_interpreter(holdfast, "node", ["node", package / "interpreter.mjs"])
     passed("node: the examples")
     check_suite(holdfast, "node", ["node", package / "conformance.mjs"])
     return signatures.read_node(built)
@@ -140,7 +159,9 @@ def go(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     source = RELEASE / "client/go"
     module = (source / "go.mod").read_text(encoding="utf-8").split()[1]
     project = copy_starter("go", folder / "mail", GO_MODULE=module, VERSION="0.0.0")
-    for program in ("internal/conformance", "internal/examples/secure", "cmd/holdfast-relay"):
+    newer = ("internal/interpreter", "examples/workflows") if HAS_WORKFLOWS else ()
+    for program in ("internal/conformance", "internal/examples/secure", "cmd/holdfast-relay",
+                    *newer):
         shutil.copytree(source / program, project / pathlib.Path(program).name)
     (project / "guide").mkdir()
     for name in ("guide_test.go", "fixture_test.go", "pools_test.go"):
@@ -153,6 +174,9 @@ def go(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     check_starter(holdfast, "go", [programs / "producer"], [programs / "worker"])
     builds.go("test", "-mod=mod", "-vet=off", "./guide", cwd=project, HOLDFAST_BIN=holdfast)
     starters.check_secure(holdfast, [str(programs / "secure")])
+    if HAS_WORKFLOWS:
+        builds.go("test", "-mod=mod", "-vet=off", "./workflows", cwd=project, HOLDFAST_BIN=holdfast)
+        check_interpreter(holdfast, "go", [programs / "interpreter"])
     passed("go: the examples")
     check_suite(holdfast, "go", [programs / "conformance"])
     return signatures.read_go(ROOT, folder)
@@ -171,10 +195,13 @@ def java(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     tests = RELEASE / "client/java/src/test"
     path = ":".join([f"{folder}/classes", f"{tests}/resources", f"{target}/classes",
                      (target / "classpath").read_text()])
+    names = ["Conformance", "ManualTest", *(["EventInterpreter"] if HAS_WORKFLOWS else [])]
     run("javac", "-proc:none", "-cp", path, "-d", folder / "classes",
         "-sourcepath", tests / "java",
-        *(tests / f"java/io/holdfast/{name}.java" for name in ("Conformance", "ManualTest")))
+        *(tests / f"java/io/holdfast/{name}.java" for name in names))
     passed("java: compiling the examples")
+    if HAS_WORKFLOWS:
+        check_interpreter(holdfast, "java", [*jvm, path, "io.holdfast.EventInterpreter"])
     check_suite(holdfast, "java", [*jvm, path, "io.holdfast.Conformance"])
     return signatures.read_java(target)
 

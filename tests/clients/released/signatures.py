@@ -23,10 +23,11 @@ from readers import cpp  # noqa: E402
 LANGUAGES = ("python", "node", "go", "java", "spring", "cpp")
 # The other headers are installed only because these include them.
 CPP_HEADERS = ("channel", "client", "credentials", "duration", "endpoint_list", "enqueue_options",
-               "failure_reason", "job_handle", "job_result", "status", "verdict", "worker",
-               "tracing/open_telemetry")
-# By header: the structs in those other headers that a Worker returns.
-CPP_STRUCTS = {"settlements": "SettlementCounts", "blocked_queue": "BlockedQueue"}
+               "failure_reason", "job_handle", "job_message", "job_result", "pending_handle",
+               "status", "verdict", "worker", "tracing/open_telemetry")
+# By header: the types in those other headers that a Worker returns or a Client takes.
+CPP_TYPES = {"settlements": "SettlementCounts", "blocked_queue": "BlockedQueue",
+             "client_warnings": "WarningMode"}
 _OPTIONAL = re.compile(r"\w+(=|\?:)|.* = ")
 _STAR = re.compile(r"\*$|\*\*?\w+:")
 
@@ -80,11 +81,11 @@ def read_cpp(checkout: pathlib.Path) -> Iterator[str]:
         if header.exists():
             yield f"#include client/{name}.h"
             yield from cpp.declarations(header.read_text(encoding="utf-8"))
-    for name, struct in CPP_STRUCTS.items():
+    for name, kind in CPP_TYPES.items():
         header = checkout / f"client/{name}.h"
         if header.exists():
             lines = cpp.declarations(header.read_text(encoding="utf-8"))
-            yield from (line for line in lines if line.startswith(f"holdfast::{struct}:"))
+            yield from (line for line in lines if re.match(f"holdfast:[: ]{kind}:", line))
 
 
 def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterable[str]:
