@@ -120,8 +120,9 @@ def django(holdfast: str, folder: pathlib.Path) -> None:
     test = RELEASE / "tests/clients/django_project/outbox_test.py"
     test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
                                              "Receipt.objects.get(pk=failed.id).token, failed.id"))
-    # This test compares today's SQL with the release's relay, which could not replace a function.
-    if (test := test.with_name("migrate_test.py")).exists():
+    # This test compares today's SQL with the release's. Before 0.4.0, that replaced no function.
+    test = test.with_name("migrate_test.py")
+    if test.exists() and "OR REPLACE" not in (RELEASE / "client/go/outbox/schema.sql").read_text():
         test.write_text(test.read_text().replace(
             "assertEqual(schema_of(table),",
             'assertEqual(schema_of(table).replace("CREATE OR REPLACE FUNC", "CREATE FUNC"),'))
