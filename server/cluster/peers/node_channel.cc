@@ -15,6 +15,7 @@ std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
   KeepGrpcCallbackThreads();  // a callback or a loop may release the last channel
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
   // A new channel must not inherit the reconnect backoff of another one.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
