@@ -15,6 +15,7 @@ from tests.api.contract.calls import Caller
 from tests.api.contract.stubs import v1
 from tests.backup.frames import join, split
 from tests.backup.lab import Lab, add_samples
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import ProcessFailed
@@ -263,4 +264,4 @@ class Cluster(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -13,6 +13,7 @@ import grpc
 
 from tests.api.contract.stubs import v1
 from tests.backup.lab import Lab
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -271,4 +272,4 @@ class Batches(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -10,6 +10,7 @@ import unittest
 from typing import Any
 
 from tests.backup.lab import Lab, Server
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.process import run
@@ -183,4 +184,4 @@ class Whole(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

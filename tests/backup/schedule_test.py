@@ -13,6 +13,7 @@ import unittest
 from typing import Any
 
 from tests.backup.lab import Lab, add_samples
+from tests.harness import overlap
 from tests.harness.ports import ANY_PORT
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -135,4 +136,4 @@ class ThreeNodes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -12,6 +12,7 @@ from typing import Any
 
 from tests.api.contract.stubs import v1
 from tests.backup.lab import Lab, Server
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -226,4 +227,4 @@ class Limits(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

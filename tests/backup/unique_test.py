@@ -13,6 +13,7 @@ import unittest
 from typing import Any
 
 from tests.backup.lab import Lab, Server
+from tests.harness import overlap
 from tests.harness.ports import reserve_address
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -196,4 +197,4 @@ class Shards(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -1,6 +1,7 @@
 """Runs the whole conformance suite on one library's program. CONTRACT.md describes the program."""
 
 import argparse
+import concurrent.futures
 import time
 from collections.abc import Mapping, Sequence
 
@@ -19,16 +20,14 @@ from tests.clients import (
     values,
 )
 
-PARTS = ("features", "abilities", "handler_endings", "endings", "direct", "request_ids",
-         "warnings", "service_stop", "outages", "conformance")
+# The first two mostly wait, so the others run meanwhile.
+PARTS = ("outages", "conformance", "features", "abilities", "handler_endings", "endings", "direct",
+         "request_ids", "warnings", "service_stop")
+PARTS_AT_ONCE = 3
 
 
-def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
-          failures: Mapping[str, str] | None = None, parts: Sequence[str] = PARTS) -> None:
-    """Raises an error or exits if the library fails.
-
-    long: 3,000 jobs and all kinds of trouble. failures: replaces endings.FAILURES[language].
-    """
+def _check_part(part: str, holdfast: str, language: str, command: Sequence[str], long: bool,
+                failures: Mapping[str, str] | None) -> None:
     def check_features() -> None:
         with stage.running(holdfast, command) as running:
             features.check(running)
@@ -47,10 +46,23 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
         "outages": lambda: outages.check(holdfast, command),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
     }
-    for part in parts:
-        begin = time.monotonic()
-        checks[part]()
-        print(f"{language}: {part} passed in {time.monotonic() - begin:.0f} s", flush=True)
+    begin = time.monotonic()
+    checks[part]()
+    print(f"{language}: {part} passed in {time.monotonic() - begin:.0f} s", flush=True)
+
+
+def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
+          failures: Mapping[str, str] | None = None, parts: Sequence[str] = PARTS) -> None:
+    """Raises an error or exits if the library fails. Each part has its own nodes.
+
+    long: 3,000 jobs and all kinds of trouble. failures: replaces endings.FAILURES[language].
+    """
+    # Processes, because a script that one part writes cannot start while another part forks.
+    with concurrent.futures.ProcessPoolExecutor(PARTS_AT_ONCE) as pool:
+        runs = [pool.submit(_check_part, part, holdfast, language, command, long, failures)
+                for part in parts]
+    for run in runs:
+        run.result()
 
 
 def main() -> None:

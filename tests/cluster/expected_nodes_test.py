@@ -8,6 +8,7 @@ import sys
 import unittest
 from typing import Any
 
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.node import Node, create_certificates
 from tests.harness.ports import reserve_address
@@ -135,4 +136,4 @@ class ExpectedNodesTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -6,10 +6,10 @@ import os
 import pathlib
 import shlex
 import shutil
-import unittest
 from collections.abc import Iterator
 
 from tests.cluster.standby_case import HOLDFAST, StandbyCase
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node, create_certificates
 from tests.harness.process import Process, ProcessFailed, run
@@ -227,4 +227,4 @@ class Commands(StandbyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -11,6 +11,7 @@ import socket
 import sys
 import unittest
 
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.ports import split_address
@@ -134,4 +135,4 @@ class RefusingNode(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

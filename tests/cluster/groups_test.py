@@ -12,6 +12,7 @@ from typing import Any
 from tests.api.contract.calls import DAY_S, HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
+from tests.harness import overlap
 from tests.harness.ports import reserve_address
 from tests.harness.process import temporary_folder
 from tests.harness.wait import PATIENCE_S
@@ -154,4 +155,4 @@ class ClockSteps(GroupsTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

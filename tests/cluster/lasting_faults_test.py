@@ -9,6 +9,7 @@ import unittest
 from tests.api.http.http_node import JSON
 from tests.api.manage.managed_node import READY, encode
 from tests.cluster.faulty_nodes import ANY_CODE, start_faulty
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 WAIT = ("--wait", "--wait-timeout", PATIENCE_S)
@@ -122,4 +123,4 @@ class LastingFaults(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -13,7 +13,7 @@ import unittest
 from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.manage.managed_node import READY, encode
 from tests.cluster.faulty_nodes import ANY_CODE, FaultyNode
-from tests.harness import ports
+from tests.harness import overlap, ports
 from tests.harness.node import create_certificates
 from tests.harness.process import temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -166,4 +166,4 @@ class LoneSync(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -6,7 +6,7 @@ import sys
 import unittest
 import urllib.request
 
-from tests.harness import ports
+from tests.harness import overlap, ports
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.process import run
@@ -137,4 +137,4 @@ def get(node, path):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

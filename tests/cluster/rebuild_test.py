@@ -8,6 +8,7 @@ import os
 import unittest
 
 from tests.cluster.faulty_nodes import ANY_CODE, start_faulty
+from tests.harness import overlap
 from tests.harness.wait import wait_until
 
 
@@ -75,4 +76,4 @@ class Rebuild(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

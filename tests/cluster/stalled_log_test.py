@@ -8,6 +8,7 @@ import re
 import unittest
 
 from tests.cluster.standby_case import HOLDFAST
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.process import temporary_folder
@@ -64,4 +65,4 @@ class StalledLogTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

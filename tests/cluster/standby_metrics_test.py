@@ -5,6 +5,7 @@ import time
 import unittest
 
 from tests.api.manage.managed_node import ManagedNode
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.ports import reserve_address
 from tests.harness.process import ProcessFailed
@@ -107,4 +108,4 @@ class StandbyMetricsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -2,11 +2,11 @@
 
 import shutil
 import time
-import unittest
 
 from tests.api.contract.calls import Caller
 from tests.cluster.standby_case import AWAIT_STANDBYS_S, SKIP_AFTER_S, StandbyCase, pass_on
 from tests.cluster.standby_load import Forwarder, body_of, numbers_in, queues_by_shard
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 
@@ -89,4 +89,4 @@ class WayBack(StandbyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

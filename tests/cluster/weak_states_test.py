@@ -4,12 +4,12 @@ import re
 import shlex
 import shutil
 import signal
-import unittest
 from typing import Any
 
 from tests.api.contract.calls import Caller
 from tests.api.contract.nodes import Node
 from tests.cluster.standby_case import HOLDFAST, StandbyCase
+from tests.harness import overlap
 from tests.harness.process import ProcessFailed, run
 from tests.harness.regions import ANY_CODE, Regions
 
@@ -128,4 +128,4 @@ class WeakStatesTest(StandbyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -12,6 +12,7 @@ import unittest
 
 from tests.docs.machines import Machine, enter_private_network
 from tests.docs.reader import sections
+from tests.harness import overlap
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
@@ -134,4 +135,4 @@ class ProductionTest(unittest.TestCase):
 
 if __name__ == "__main__":
     enter_private_network()
-    unittest.main()
+    overlap.main()

@@ -3,6 +3,7 @@
 import unittest
 
 from tests.api.http.http_node import Node
+from tests.harness import overlap
 
 
 class HabitsCase(unittest.TestCase):
@@ -184,4 +185,4 @@ class HintsTest(HabitsCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

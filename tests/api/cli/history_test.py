@@ -14,6 +14,7 @@ from typing import Any
 import grpc
 
 from tests.api.http.http_node import HOLDFAST, Node
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.process import run
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -330,4 +331,4 @@ class OldNodeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

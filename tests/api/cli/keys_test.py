@@ -8,6 +8,7 @@ import grpc
 
 from tests.api.cli.node_error import nested, reject
 from tests.api.http.http_node import HOLDFAST, Node
+from tests.harness import overlap
 from tests.harness.ports import HOST
 from tests.harness.process import run
 
@@ -136,4 +137,4 @@ class ScriptedNodeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

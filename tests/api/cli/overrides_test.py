@@ -1,10 +1,10 @@
 """The limits and the pause of one group, in `holdfast queue group`, `apply` and `export`."""
 
 import shlex
-import unittest
 from typing import Any
 
 from tests.api.cli.apply_case import ApplyCase
+from tests.harness import overlap
 from tests.harness.wait import wait_until
 
 RATE = {"jobs": 50, "period": "1s", "burst": 1}
@@ -183,4 +183,4 @@ class OverridesTest(ApplyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

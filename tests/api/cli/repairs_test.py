@@ -9,6 +9,7 @@ import grpc
 
 from tests.api.cli.node_error import nested
 from tests.api.http.http_node import HOLDFAST, Node
+from tests.harness import overlap
 from tests.harness.process import Process, run
 
 HOSTILE = "a\x1b[2J\x9b\u202e\rb"
@@ -274,4 +275,4 @@ class OldNodeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -3,7 +3,6 @@
 import concurrent.futures
 import functools
 import json
-import unittest
 from typing import Any
 
 import grpc
@@ -11,6 +10,7 @@ import grpc
 from tests.api.cli.apply_case import ApplyCase
 from tests.api.http.http_node import HOLDFAST
 from tests.api.manage.managed_node import ManagedNode, start_level_5
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.ports import HOST
 from tests.harness.process import ProcessFailed, run
@@ -124,4 +124,4 @@ class ShardsTest(ApplyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

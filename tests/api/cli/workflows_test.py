@@ -11,6 +11,7 @@ from typing import Any
 import grpc
 
 from tests.api.http.http_node import HOLDFAST, Node
+from tests.harness import overlap
 from tests.harness.process import run
 
 
@@ -222,4 +223,4 @@ class OldNodeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

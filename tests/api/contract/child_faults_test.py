@@ -8,6 +8,7 @@ from typing import Any
 from tests.api.contract.calls import HOUR, Caller
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
+from tests.harness import overlap
 from tests.harness.process import temporary_folder
 from tests.harness.wait import wait_until
 
@@ -153,4 +154,4 @@ class ChildFaults(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

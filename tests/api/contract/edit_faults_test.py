@@ -13,6 +13,7 @@ import grpc
 from tests.api.contract.calls import HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
+from tests.harness import overlap
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -155,4 +156,4 @@ class EditFaults(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

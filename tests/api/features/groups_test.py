@@ -6,6 +6,7 @@ from typing import Any
 
 from tests.api.features.feature_node import FeatureNode
 from tests.api.http.http_node import JSON, read_response
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 AGE = 'holdfast_queue_oldest_ready_age_seconds{queue="q"}'
@@ -171,4 +172,4 @@ class GroupsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -6,7 +6,7 @@ from typing import Any
 from tests.api.guards.terminal import type_line
 from tests.api.http.http_node import HOLDFAST
 from tests.api.manage.managed_node import start_level_5
-from tests.harness import ports
+from tests.harness import overlap, ports
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -148,4 +148,4 @@ class MembersTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -16,6 +16,7 @@ from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.streams import Stream
 from tests.api.contract.stubs import v1
 from tests.api.history.scene import SLACK_S, Scene, seconds, traffic
+from tests.harness import overlap
 from tests.harness.ports import reserve_address
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -191,4 +192,4 @@ class Faults(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

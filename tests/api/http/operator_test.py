@@ -6,6 +6,7 @@ import unittest
 import uuid
 
 from tests.api.http.http_node import Node
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.ports import ANY_PORT
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -103,4 +104,4 @@ class OperatorTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -15,6 +15,7 @@ from typing import Any
 import yaml
 
 from tests.api.http.http_node import HOLDFAST, Node
+from tests.harness import overlap
 from tests.harness.cluster import Cluster, member_settings
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import Process, run
@@ -184,4 +185,4 @@ class RecipeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

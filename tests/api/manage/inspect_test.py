@@ -10,6 +10,7 @@ from typing import Any
 import grpc
 
 from tests.api.manage.managed_node import BURIED, encode, ids_of, start_cluster, start_node
+from tests.harness import overlap
 from tests.harness.wait import wait_until
 
 
@@ -178,4 +179,4 @@ class InspectTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

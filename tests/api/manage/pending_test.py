@@ -1,12 +1,12 @@
 """Pending jobs in the command line, HTTP and `why`, and amid other features."""
 
 import json
-import unittest
 from typing import Any
 
 from tests.api.http.http_node import JSON
 from tests.api.manage.why_case import HOUR_S, WhyCase
 from tests.api.push.receiver import OK, Receiver
+from tests.harness import overlap
 
 KEY = "--dedup-key", "k", "--dedup-scope", "done"
 DELAYED = "--queue", "q", "--state", "delayed"
@@ -156,4 +156,4 @@ class CrossingsTest(PendingCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

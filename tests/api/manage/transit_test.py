@@ -3,10 +3,10 @@
 import json
 import os
 import time
-import unittest
 from typing import Any
 
 from tests.api.manage.why_case import WhyCase
+from tests.harness import overlap
 
 FOLLOW_UPS_MAX = 10_000
 # A target may take a quarter of a shard's outbox.
@@ -247,4 +247,4 @@ class TokensTest(TransitCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

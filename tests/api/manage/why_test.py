@@ -2,11 +2,11 @@
 
 import threading
 import time
-import unittest
 
 from tests.api.manage.managed_node import start_cluster
 from tests.api.manage.why_case import HOUR_S, WhyCase
 from tests.api.push.receiver import OK, Answer, Push, Receiver
+from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S
 
 
@@ -342,4 +342,4 @@ class ClusterTest(WhyCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

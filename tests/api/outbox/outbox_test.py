@@ -6,6 +6,7 @@ import unittest
 from typing import Any
 
 from tests.api.http.http_node import HOLDFAST, JSON, Node
+from tests.harness import overlap
 from tests.harness.process import run, temporary_folder
 
 OLD_BACKUP = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb")
@@ -301,4 +302,4 @@ class OutboxTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -8,6 +8,7 @@ from typing import Any
 from tests.api.push.push_node import Node
 from tests.api.push.raw_receiver import RawReceiver, await_close
 from tests.api.push.receiver import OK, Answer, Push, Receiver
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.process import ProcessFailed
 
@@ -191,4 +192,4 @@ class Backlog(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

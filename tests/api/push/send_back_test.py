@@ -11,6 +11,7 @@ from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.push.push_node import Node
 from tests.api.push.receiver import OK, Receiver
 from tests.harness import node as harness
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import ProcessFailed, run
@@ -265,4 +266,4 @@ class BeforeTheUpgrade(TopicCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

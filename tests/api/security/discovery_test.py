@@ -2,7 +2,6 @@
 
 import json
 import time
-import unittest
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +13,7 @@ from tests.api.http.http_node import JSON
 from tests.api.security.provider import DISCOVERY, Provider, key_set, response, signed
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, holdfast
+from tests.harness import overlap
 from tests.harness.wait import wait_until
 
 WHOAMI = "Tokens/GetIdentity"
@@ -154,4 +154,4 @@ class Signatures(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

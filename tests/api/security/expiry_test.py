@@ -1,11 +1,11 @@
 """Operators learn of tokens that expire or protect nothing, and expired tokens take no room."""
 
 import concurrent.futures
-import unittest
 
 from tests.api.http.http_node import Node
 from tests.api.security.secured import SecuredNode
 from tests.api.tls.tls_node import InFolder
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.wait import wait_until
 
@@ -72,4 +72,4 @@ class Expiry(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

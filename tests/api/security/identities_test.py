@@ -6,7 +6,6 @@ import pathlib
 import shutil
 import socket
 import time
-import unittest
 from typing import Any
 
 import jwt
@@ -15,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from tests.api.http.http_node import JSON
 from tests.api.security.secured import Beanstalk, SecuredNode, end_of, read
 from tests.api.tls.tls_node import InFolder, holdfast
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -228,4 +228,4 @@ class Identities(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -3,7 +3,6 @@
 import json
 import re
 import shutil
-import unittest
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +10,7 @@ from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.security.provider import Provider, key_set, response, signed
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, holdfast
+from tests.harness import overlap
 from tests.harness.process import Process
 from tests.harness.wait import wait_until
 
@@ -250,4 +250,4 @@ class Keys(WithProvider):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -8,7 +8,7 @@ import tarfile
 import unittest
 from typing import Any
 
-from tests.harness import ports
+from tests.harness import overlap, ports
 from tests.harness.cluster import Cluster, member_settings
 from tests.harness.node import Node, create_certificates
 from tests.harness.process import run, temporary_folder
@@ -254,4 +254,4 @@ class Remembered(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -5,7 +5,6 @@ import json
 import pathlib
 import ssl
 import time
-import unittest
 from typing import Any
 
 import jwt
@@ -13,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from tests.api.security.secured import Beanstalk, SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder
+from tests.harness import overlap
 from tests.harness.cluster import member_settings
 from tests.harness.wait import wait_until
 
@@ -106,4 +106,4 @@ class Revocation(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

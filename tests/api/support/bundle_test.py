@@ -13,6 +13,7 @@ from typing import Any
 from tests.api.http.http_node import HOLDFAST, Node
 from tests.api.push.receiver import Receiver
 from tests.api.support.bundle import CLUSTER_FILES, files_of, take, unpack
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.ports import ANY_PORT, reserve_address, split_address
 from tests.harness.process import run
@@ -172,4 +173,4 @@ class Trouble(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

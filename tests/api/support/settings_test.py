@@ -9,6 +9,7 @@ import unittest
 from typing import Any
 
 from tests.api.http.http_node import HOLDFAST, JSON, Node
+from tests.harness import overlap
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node as PlainNode
 from tests.harness.ports import reserve_address
@@ -124,4 +125,4 @@ class SeveralNodes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -11,7 +11,6 @@ import signal
 import socket
 import ssl
 import threading
-import unittest
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -25,6 +24,7 @@ from tests.api.tls.tls_node import (
     run,
     trusting,
 )
+from tests.harness import overlap
 from tests.harness.ports import reserve_address
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -180,4 +180,4 @@ class ClusterTest(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -3,7 +3,6 @@
 import functools
 import json
 import signal
-import unittest
 from typing import Any
 
 import grpc
@@ -12,6 +11,7 @@ from tests.api.contract.streams import Stream
 from tests.api.contract.stubs import v1
 from tests.api.features.feature_node import FeatureNode
 from tests.api.warnings.warning_case import ORDERED, WarningCase
+from tests.harness import overlap
 from tests.harness.clock import SteppedClock
 from tests.harness.cluster import member_settings
 from tests.harness.process import ProcessFailed, temporary_folder
@@ -198,4 +198,4 @@ class LimitsTest(CrossingCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()

@@ -11,11 +11,11 @@ import signal
 import subprocess
 import sys
 import time
-import unittest
 from datetime import datetime
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3]))
 from tests.compat.conformance import binlogs, run  # noqa: E402
+from tests.harness import overlap
 from tests.harness.node import Node  # noqa: E402
 from tests.harness.ports import reserve_address  # noqa: E402
 from tests.harness.process import Process  # noqa: E402
@@ -200,4 +200,4 @@ def parts(text):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    overlap.main()
