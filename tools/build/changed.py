@@ -11,6 +11,7 @@ import pathlib
 import subprocess
 import sys
 
+_BUILD_FILES = ("BUILD", "BUILD.bazel")
 _CPP = (".cc", ".h", ".proto")
 # Bazel's exit status after --keep_going, if some of the files belong to no rule.
 _PARTIAL = 3
@@ -32,7 +33,7 @@ def changed_files(revision: str) -> list[str]:
 def package_of(file: str) -> str:
     """The nearest folder with a BUILD file. Empty: the root."""
     folder = next(folder for folder in pathlib.Path(file).parents
-                  if not folder.parts or (folder / "BUILD").is_file())
+                  if not folder.parts or any((folder / name).is_file() for name in _BUILD_FILES))
     return "/".join(folder.parts)
 
 
@@ -44,7 +45,7 @@ def _label(file: str) -> str:
 def changed_packages(files: list[str]) -> list[str]:
     """A pattern for the rules of each package whose C++ or whose rules have changed."""
     return sorted({f"//{package_of(file)}:all" for file in files
-                   if file.endswith(_CPP) or pathlib.Path(file).name == "BUILD"})
+                   if file.endswith(_CPP) or pathlib.Path(file).name in _BUILD_FILES})
 
 
 def tests_query(files: list[str]) -> str:
