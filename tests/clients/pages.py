@@ -39,8 +39,8 @@ def starter_steps(printed: str) -> list[str]:
     return textwrap.dedent(from_clone + run).splitlines()
 
 
-def shell(script: str, folder: pathlib.Path, environment: Mapping[str, str] | None = None) -> None:
-    """Runs a block of commands, and shows their output only if one fails."""
+def shell(script: str, folder: pathlib.Path, environment: Mapping[str, str] | None = None) -> str:
+    """Runs a block of commands, and returns their output. Shows it only if one fails."""
     done = subprocess.run(
         ["bash", "-exc", script],
         cwd=folder,
@@ -53,6 +53,7 @@ def shell(script: str, folder: pathlib.Path, environment: Mapping[str, str] | No
     )
     if done.returncode:
         raise SystemExit(f"{done.stdout[-6000:]}\nexit code {done.returncode} in {folder}")
+    return done.stdout
 
 
 def check_quotes(blocks: Sequence[str], *files: pathlib.Path) -> None:

@@ -136,14 +136,15 @@ def run_tests(holdfast, python, folder):
 
     def passes(name):
         (file,) = TESTS.rglob(f"{name}_test.py")
-        command = [python, file, *([holdfast] if name in WITH_NODE else [])]
+        command = [python, "tools/build/python_main.py", file,
+                   *([holdfast] if name in WITH_NODE else [])]
         # A file, because processes that a failed test leaves behind would keep a pipe open.
         log = folder / f"{name}.log"
         with log.open("wb") as output:
             code = subprocess.call(["timeout", "--foreground", str(TEST_TIMEOUT_S), *command],
                                    env=environment, stdout=output, stderr=output)
-        if code:
-            print(log.read_text(errors="replace"))
+        text = log.read_text(errors="replace")
+        print(text if code else "".join(re.findall(r"(?m)^SKIPPED: .*\n", text)), end="")
         print(f"{name}_test.py:", f"exit code {code}" if code else "passed", flush=True)
         return code == 0
 

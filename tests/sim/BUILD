@@ -147,6 +147,19 @@ cc_binary(
     ],
 )
 
+# A few seeds of every profile. sim_test runs enough of them to meet the rare cases too.
+sh_test(
+    name = "short_test",
+    size = "medium",
+    srcs = ["//tools/build:run_program.sh"],
+    args = [
+        "$(rootpath :sim)",
+        "--profile=all",
+        "--seeds=1..5",
+    ],
+    data = [":sim"],
+)
+
 holdfast_python_test(
     name = "same_run_test",
     size = "medium",

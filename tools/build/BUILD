@@ -1,3 +1,4 @@
+load(":more_tests.bzl", "MORE_TESTS")
 load(":python.bzl", "holdfast_python_test")
 load(":server_test.bzl", "tested_server")
 
@@ -127,9 +128,17 @@ cc_library(
     linkopts = ["-fsanitize=fuzzer"],
 )
 
+# Fails to build if the list names a test that does not exist.
+filegroup(
+    name = "more_tests",
+    testonly = True,
+    srcs = MORE_TESTS,
+)
+
 exports_files([
     "join_sources.py",
     "json_value.py",
+    "python_main.py",
     "python_test.sh",
     "release_binary",
     "run_program.sh",

@@ -1,23 +1,22 @@
-"""Counts the test results of Bazel commands: `count_results.py FOLDER [SUITES]`.
+"""Counts the test results of Bazel commands.
 
-For each command NAME the folder has NAME.json, Bazel's build events, and NAME.status, its exit
-status. It may also have NAME.seconds. Prints those times, the slowest tests, what failed, and then
-"N passed, N failed". The exit status is 1 if anything failed.
-A command that did not build all it should is one failure more. If no Bazel test passed, SUITES,
-the number of suites that passed, takes their place.
+For each command NAME, a folder has NAME.json, Bazel's build events, and NAME.status, its exit
+status. It may also have NAME.seconds. A command that did not build all it should is one failure
+more.
 """
 
 import collections
 import json
 import pathlib
-import sys
+from collections.abc import Iterable, Iterator
+from typing import Any
 
 # Exit statuses of Bazel that the results of the tests tell all about: all well, a test failed,
 # no test was found. Any other says that something was not built.
 _TOLD_BY_RESULTS = (0, 3, 4)
 
 
-def read_events(path):
+def read_events(path: pathlib.Path) -> Iterator[Any]:
     """Yields the build events of one command; a command that died may leave a half line."""
     if not path.exists():
         return
@@ -28,7 +27,7 @@ def read_events(path):
             return
 
 
-def count(name, events, status):
+def count(name: str, events: Iterable[Any], status: int) -> tuple[int, list[str]]:
     """Returns (passed, failures): a number, and one line for each failure."""
     passed = 0
     failures = []
@@ -45,9 +44,9 @@ def count(name, events, status):
     return passed, failures
 
 
-def print_times(folder):
+def print_times(folder: str) -> None:
     """Prints the time of each command in their order, and the ten slowest tests that really ran."""
-    tests = collections.Counter()
+    tests = collections.Counter[str]()
     parts = sorted(pathlib.Path(folder).glob("*.seconds"), key=lambda path: path.stat().st_mtime_ns)
     for part in parts:
         print(f"{int(part.read_text()):6} s  {part.stem}")
@@ -63,8 +62,14 @@ def print_times(folder):
         print(f"{millis / 1000:6.0f} s  {label}")
 
 
-def main(folder, suites_passed=0):
+def main(folder: str, suites_passed: int = 0, notes: Iterable[str] = ()) -> int:
+    """Prints the times, the notes, what failed, and "N passed, N failed". Returns the exit status.
+
+    If no Bazel test passed, `suites_passed` takes their place.
+    """
     print_times(folder)
+    for note in notes:
+        print(note)
     passed = 0
     failures = []
     for status_file in sorted(pathlib.Path(folder).glob("*.status")):
@@ -73,14 +78,10 @@ def main(folder, suites_passed=0):
         one_passed, one_failures = count(name, events, int(status_file.read_text()))
         passed += one_passed
         failures += one_failures
-    passed = passed or int(suites_passed)
+    passed = passed or suites_passed
     if passed == 0 and not failures:
         failures.append("no test was run")
     for failure in failures:
         print(failure)
     print(f"{passed} passed, {len(failures)} failed")
     return 1 if failures else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))

@@ -20,6 +20,6 @@ def holdfast_python_test(name, main, srcs = [], data = [], args = [], **kwargs):
         name = name,
         srcs = ["//tools/build:python_test.sh"],
         args = [native.package_name() + "/" + main] + args,
-        data = [main] + srcs + data,
+        data = [main, "//tools/build:python_main.py"] + srcs + data,
         **kwargs
     )

@@ -4,6 +4,8 @@ A test names //server:holdfast in its data, and finds it as server/holdfast. If 
 set in the environment of `bazel test --config=given_server`, the test gets that file instead.
 """
 
+load(":more_tests.bzl", "MORE_TESTS")
+
 _SERVER = "//server:holdfast"
 _PATH = "server/holdfast"
 
@@ -11,7 +13,8 @@ def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
     """Declares an sh_test. If it uses the server, it gets the tag "end-to-end".
 
     Such a test also gets "preloads" if it has a shared library in its data. The static binary
-    cannot load one, so `tools/test --static` leaves out the tests with this tag.
+    cannot load one, so `tools/test --static` leaves out the tests with this tag. A test in
+    MORE_TESTS gets the tag "more".
 
     Args:
       name: the test.
@@ -26,6 +29,8 @@ def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
         tags = tags + ["end-to-end"]
         if any([label.endswith(".so") for label in data]):
             tags = tags + ["preloads"]
+    if "//%s:%s" % (native.package_name(), name) in MORE_TESTS:
+        tags = tags + ["more"]
 
     # Any package may name the test in its `end_to_end`.
     kwargs.setdefault("visibility", ["//visibility:public"])

@@ -18,7 +18,7 @@ INSTALL = _ROWS["install"]
 # The checks of the shipped files are first. tools/test builds what the others need.
 AFTER_PACKAGING = (
     *(suite for suite in _ROWS.values() if suite.inputs() & table.SHIPPED),
-    Suite("tests", "release", "everything that CI runs", ("tools/test",)),
+    Suite("tests", "release", "everything that CI runs", ("tools/test", "tools/test --more")),
     Suite("long", "release", "the long suites", ("tools/test --long",)),
     *(dataclasses.replace(suite, commands=(f"tools/test --only {suite.name}",))
       for suite in _ROWS.values() if not suite.inputs() & table.SHIPPED),

@@ -106,7 +106,7 @@ class ReleaseTest(unittest.TestCase):
         calls = self.calls.read_text().splitlines()
         self.assertEqual({call.split()[0] for call in calls}, {*CHECKERS, "npm"})
         self.assertLessEqual({
-            "tools/test", "tools/test --long", "tools/upgrade-test 1b7bee64",
+            "tools/test", "tools/test --more", "tools/test --long", "tools/upgrade-test 1b7bee64",
             "tools/upgrade-test 6c0bdf0d", "tools/upgrade-test c56b3f28",
             "tools/upgrade-test 93b7406d", "tools/upgrade-test 12edf0c5",
             "tools/test --only mutants",

@@ -8,15 +8,15 @@ import sys
 import tempfile
 from typing import NoReturn
 
-from tools.build import changed
-from tools.suites import needs, table
+from tools.build import changed, count_results
+from tools.suites import needs, skips, table
 from tools.suites.runner import Runner
 from tools.suites.table import Suite
 
 # These flags are short for --only.
 _SHORTHANDS = {"--gcc": "gcc", "--static": "empty-root,static-end-to-end", "--tuned": "tuned",
                "--sanitizers": "sanitizers"}
-_FAST = Suite("fast", "ci", "every Bazel test once", ("bazel test --config=clang //...",))
+_FAST = Suite("fast", "main", "every Bazel test once", ("bazel test --config=clang //...",))
 
 
 def _refuse(message: str) -> NoReturn:
@@ -31,8 +31,9 @@ def _options() -> argparse.Namespace:
     scope.add_argument("--only", action="append")
     for flag, names in _SHORTHANDS.items():
         scope.add_argument(flag, dest="only", action="append_const", const=names)
-    for flag in ("--fast", "--long"):
-        scope.add_argument(flag, action="store_true")
+    for tier in ("more", "long"):
+        scope.add_argument(f"--{tier}", dest="tier", action="store_const", const=tier)
+    scope.add_argument("--fast", action="store_true")
     for flag in ("--list", "--rerun", "--short"):
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--binary", type=os.path.abspath)
@@ -65,14 +66,13 @@ def _select(options: argparse.Namespace) -> list[Suite]:
         return [suite for suite in suites if suite.covers_any(files)]
     if options.fast:
         return [_FAST]
-    if options.long:
-        return [suite for suite in suites if suite.tier == "long"]
-    if options.list:
+    if options.list and not options.tier:
         return suites
-    if subprocess.check_output(["tools/build/system"], text=True).strip() != "debian-12":
+    if (options.tier != "long" and not options.list
+            and subprocess.check_output(["tools/build/system"], text=True).strip() != "debian-12"):
         print("The linters and tsan need Debian 12, so this runs tools/test --fast.")
         return [_FAST]
-    return [suite for suite in suites if suite.tier == "ci"]
+    return [suite for suite in suites if suite.tier == (options.tier or "main")]
 
 
 def _obstacle(suite: Suite, options: argparse.Namespace) -> str:
@@ -89,7 +89,13 @@ def _changed_tests(revision: str) -> list[Suite]:
     files = changed.changed_files(revision)
     targets = changed.changed_tests(files) if files else []
     command = " ".join(["bazel test --config=clang --local_test_jobs={jobs}", *targets])
-    return [Suite("changed", "ci", "Bazel's tests of the change", (command,))] if targets else []
+    return [Suite("changed", "main", "the tests of the change", (command,))] if targets else []
+
+
+def _left_out() -> list[str]:
+    return ["This run left out the following. CI also runs them, with tools/test --more:",
+            *(f"  {suite.subject}" for suite in table.read() if suite.tier == "more"),
+            "tools/test --list shows the long suites, which CI does not run."]
 
 
 def _test(selected: list[Suite], options: argparse.Namespace, results: str) -> int:
@@ -110,7 +116,10 @@ def _test(selected: list[Suite], options: argparse.Namespace, results: str) -> i
     if options.changed and not first and not suites:
         print(f"No test ran for what differs from {options.changed}.\n0 passed, 0 failed")
         return 0
-    return subprocess.call([sys.executable, "tools/build/count_results.py", results, str(passed)])
+    notes = [f"Skipped: {test}" for test in skips.find(pathlib.Path(results))]
+    if selected == [suite for suite in table.read() if suite.tier == "main"]:
+        notes += _left_out()
+    return count_results.main(results, passed, notes)
 
 
 def main() -> int:

@@ -1,6 +1,8 @@
 """tools/test in a small repository, where scripts stand in for Bazel and the suites."""
 
+import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -8,10 +10,11 @@ import unittest
 
 REPOSITORY = pathlib.Path("WORKSPACE").resolve().parent
 TABLE = """
-unit = {tier="ci", subject="u", command="HOLDFAST_BIN={static} bazel test {parsers}"}
-left = {tier="ci", subject="l", command="tests/run left {holdfast}"}
-right = {tier="ci", subject="r", command="tests/run right", beside=["left"]}
-last = {tier="ci", subject="l", command="tests/run last"}
+unit = {tier="main", subject="u", command="HOLDFAST_BIN={static} bazel test {parsers}"}
+left = {tier="main", subject="l", command="tests/run left {holdfast}"}
+right = {tier="main", subject="r", command="tests/run right", beside=["left"]}
+last = {tier="main", subject="l", command="tests/run last"}
+later = {tier="more", subject="slower tests", command="tests/run later"}
 go = {tier="long", subject="g", command=["tests/run go", "tests/run more"], covers=["client/go"]}
 mount = {tier="long", subject="m", command="tests/run mount", needs=["namespaces"]}
 rare = {tier="release", subject="seldom", command="tests/absent", covers=["client"]}
@@ -30,7 +33,8 @@ SCRIPTS = {
           test)
             echo "test ${*: -2} on $HOLDFAST_BIN" >>../calls
             [[ $* =~ json_file=([^ ]+) ]]
-            echo '{"testSummary": {"overallStatus": "PASSED"}}' >"${BASH_REMATCH[1]}" ;;
+            echo '{"testSummary": {"overallStatus": "PASSED"}}' >"${BASH_REMATCH[1]}"
+            echo -n "$event" >>"${BASH_REMATCH[1]}" ;;
         esac""",
 }
 
@@ -39,6 +43,7 @@ class MainTest(unittest.TestCase):
     def setUp(self) -> None:
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "clone")
         shutil.copytree(REPOSITORY / "tools", self.root / "tools")
+        shutil.copytree(REPOSITORY / ".ci", self.root / ".ci")
         self.write("tests/suites.toml", TABLE)
         for path, text in SCRIPTS.items():
             self.write(path, f"#!/bin/bash\n{text}\n").chmod(0o755)
@@ -49,10 +54,11 @@ class MainTest(unittest.TestCase):
         file.write_text(text)
         return file
 
-    def run_tool(self, flags: str, code: int, ending: str, **actions: str) -> list[str]:
+    def run_tool(self, flags: str, code: int, ending: str, tool: str = "tools/test",
+                 **actions: str) -> list[str]:
         """Returns the calls of the stand-ins, in the order in which they ended."""
         calls = self.write("../calls")
-        done = subprocess.run([self.root / "tools/test", *flags.split()], text=True, timeout=300,
+        done = subprocess.run([self.root / tool, *flags.split()], text=True, timeout=300,
                               env={"PATH": "/usr/bin:/bin", **actions}, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT)
         self.output = done.stdout
@@ -75,6 +81,44 @@ class MainTest(unittest.TestCase):
         self.assertEqual(calls[-1], "last")
         self.assertEqual(self.run_tool("--only go", 1, "0 passed, 1 failed", go="exit 1"), ["more"])
         self.run_tool("--only rare", 1, "0 passed, 1 failed")
+
+    def test_last_lines_name_what_only_more_runs(self) -> None:
+        self.assertNotIn("later", self.run_tool("", 0, "does not run.\n1 passed, 0 failed"))
+        self.assertIn("tools/test --more:\n  slower tests\n", self.output)
+        self.assertEqual(self.run_tool("--more", 0, "1 passed, 0 failed"), ["later"])
+        self.assertNotIn("left out", self.output)
+
+    def test_ci_runs_both_commands_and_counts_both(self) -> None:
+        calls = self.run_tool("", 0, "together\n2 passed, 0 failed", ".ci/run")
+        self.assertEqual(calls[-2:], ["last", "later"])
+        self.run_tool("", 1, "together\n2 passed, 2 failed", ".ci/run", left="exit 1",
+                      last="exit 1")
+        self.run_tool("", 1, "together\n1 passed, 1 failed", ".ci/run", later="exit 1")
+        self.write("tools/setup", "#!/bin/bash\nexit 1\n")
+        self.run_tool("", 1, "together\n0 passed, 2 failed", ".ci/run")
+
+    def test_skipped_tests_of_each_framework_are_listed(self) -> None:
+        log = self.write("../a test.log", "[  SKIPPED ] Disk.Full (0 ms)\n[  SKIPPED ] 1 test\n")
+        event = {"id": {"testResult": {"label": "//a"}},
+                 "testResult": {"testActionOutput": [{"name": "test.log", "uri": log.as_uri()}]}}
+        self.write("a_test.py", "import unittest\nclass A(unittest.TestCase):\n"
+                   "  def test_b(self): self.skipTest('no IPv6')\nunittest.main()")
+        self.write("others", """\
+    --- SKIP: TestIdle/socket (0.00s)
+ok 1 - runs
+ok 2 - forks # SKIP not here
+﹣ spawns (0.1ms) # nor here
+test_c (a.A.test_c) ... skipped 'old'
+[INFO] Tests run: 2, Failures: 0, Errors: 0, Skipped: 0, Time elapsed: 1 s -- in a.GoodTest
+[WARNING] Tests run: 2, Failures: 0, Errors: 0, Skipped: 1, Time elapsed: 1 s -- in a.OddTest
+""")
+        self.run_tool("", 0, "1 passed, 0 failed", event=json.dumps(event), right="cat others",
+                      last="python3 tools/build/python_main.py a_test.py")
+        self.assertEqual(re.findall("(?m)^Skipped: (.*)", self.output), [
+            "//a: Disk.Full", "last: A.test_b: no IPv6",
+            "right: Skipped: 1, Time elapsed: 1 s -- in a.OddTest", "right: TestIdle/socket",
+            "right: forks # SKIP not here", "right: spawns (0.1ms) # nor here",
+            "right: test_c (a.A.test_c) ... skipped 'old'"])
 
     def test_failed_build_ends_the_run(self) -> None:
         self.assertEqual(self.run_tool("", 1, "0 passed, 1 failed", build="exit 1"), ["build"])

@@ -1,16 +1,15 @@
 """Builds what suites need, runs them, and leaves their results for count_results.py."""
 
 import concurrent.futures
+import enum
 import os
 import pathlib
 import shlex
-import shutil
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Mapping, Sequence
-from typing import IO
 
 from tools.releasing.checkout import RELEASED
 from tools.suites.table import Suite
@@ -23,6 +22,14 @@ _PRINTERS = {
     "parsers": ("bazel", "query", "attr(generator_function, holdfast_fuzz_test, //...)"),
     "tuned": ("tools/build/tuned_binary", "--dynamic-too"),
 }
+_OUTPUT_PERIOD_S = 0.05
+
+
+class _Output(enum.Enum):
+    """When a command's output is printed. A suite that runs beside others holds it back."""
+
+    AT_ONCE = enum.auto()
+    AT_THE_END = enum.auto()
 
 
 class Runner:
@@ -48,9 +55,8 @@ class Runner:
             try:
                 for suite in suites:
                     earlier = [run for name, run in runs.items() if name not in suite.beside]
-                    # A suite that runs beside others keeps its output until it ends.
-                    action = self._suite if len(earlier) == len(runs) else self._quiet_suite
-                    runs[suite.name] = pool.submit(action, suite, earlier)
+                    output = _Output.AT_ONCE if len(earlier) == len(runs) else _Output.AT_THE_END
+                    runs[suite.name] = pool.submit(self._suite, suite, earlier, output)
                 return sum(run.result() for run in runs.values())
             except BaseException:
                 self._stopped.set()
@@ -81,7 +87,7 @@ class Runner:
         return []
 
     def _suite(self, suite: Suite, earlier: Sequence[concurrent.futures.Future[bool]],
-               log: IO[bytes] | None = None) -> bool:
+               output: _Output) -> bool:
         concurrent.futures.wait(earlier)
         binary = self._inputs.get("holdfast")
         shared = {"HOLDFAST_BIN": str(binary)} if binary else {}
@@ -91,24 +97,12 @@ class Runner:
             if self._stopped.wait(0.02):
                 return False
             name = suite.name if number == 1 else f"{suite.name}-{number}"
-            passed &= self._part(name, words, shared | variables, log)
-        return passed
-
-    def _quiet_suite(self, suite: Suite,
-                     earlier: Sequence[concurrent.futures.Future[bool]]) -> bool:
-        with (self._results / f"{suite.name}.log").open("a+b") as log:
-            passed = self._suite(suite, earlier, log)
-            if log.seek(0, os.SEEK_END) > 0:
-                log.seek(0)
-                with self._printing:
-                    print(f"=== {suite.name}: its output follows", flush=True)
-                    shutil.copyfileobj(log, sys.stdout.buffer)
-                    print(f"=== {suite.name}: end of its output", flush=True)
+            passed &= self._part(name, words, shared | variables, output)
         return passed
 
     def _part(self, name: str, words: list[str], variables: Mapping[str, str],
-              log: IO[bytes] | None = None) -> bool:
-        """Runs one command, and records its exit status and its time."""
+              output: _Output = _Output.AT_ONCE) -> bool:
+        """Runs one command, and records its output, its exit status and its time."""
         if words[:2] == ["bazel", "test"]:
             words = [*words[:2], *self._test_flags, "--test_summary=terse",
                      f"--build_event_json_file={self._results}/{name}.json", *words[2:]]
@@ -117,8 +111,7 @@ class Runner:
         self._say(name, shlex.join(words))
         begin = time.monotonic()
         try:
-            status = subprocess.call(words, env={**os.environ, **variables}, stdout=log,
-                                     stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT)
+            status = self._call(name, words, variables, output)
         except OSError as error:
             self._say(name, str(error))
             status = 1
@@ -131,6 +124,26 @@ class Runner:
         self._say(name, f"{seconds} s" + (", failed" if status else ""))
         return status == 0
 
+    def _call(self, name: str, words: list[str], variables: Mapping[str, str],
+              output: _Output) -> int:
+        # A file, because processes that a failed test leaves behind would keep a pipe open.
+        path = self._results / f"{name}.log"
+        with (path.open("ab") as writer, path.open("rb") as reader,
+              subprocess.Popen(words, env={**os.environ, **variables}, stdin=subprocess.DEVNULL,
+                               stdout=writer, stderr=writer) as child):
+            while output is _Output.AT_ONCE and child.poll() is None:
+                self._print(reader.read())
+                time.sleep(_OUTPUT_PERIOD_S)
+            status = child.wait()
+            if (rest := reader.read()) and output is _Output.AT_THE_END:
+                rest = f"=== {name}: its output follows\n".encode() + rest
+            self._print(rest)
+        return status
+
     def _say(self, name: str, text: str) -> None:
+        self._print(f"=== {name}: {text}\n".encode())
+
+    def _print(self, text: bytes) -> None:
         with self._printing:
-            print(f"=== {name}: {text}", flush=True)
+            sys.stdout.buffer.write(text)
+            sys.stdout.buffer.flush()

@@ -10,7 +10,7 @@ from typing import Any
 from tools.suites.needs import NEEDS
 
 PATH = "tests/suites.toml"
-TIERS = ("ci", "long", "release")
+TIERS = ("main", "more", "long", "release")
 SHIPPED = frozenset({"amd64", "arm64", "packages"})
 _INPUTS = SHIPPED | {"holdfast", "static", "tuned", "release", "previous", "parsers", "jobs",
                      "scratch"}
