@@ -1,4 +1,4 @@
-load(":more_tests.bzl", "MORE_TESTS")
+load(":more_tier.bzl", "MORE_TESTS")
 load(":python.bzl", "holdfast_python_test")
 load(":server_test.bzl", "tested_server")
 
@@ -130,7 +130,7 @@ cc_library(
 
 # Fails to build if the list names a test that does not exist.
 filegroup(
-    name = "more_tests",
+    name = "more_tier",
     testonly = True,
     srcs = MORE_TESTS,
 )

@@ -4,7 +4,7 @@ A test names //server:holdfast in its data, and finds it as server/holdfast. If 
 set in the environment of `bazel test --config=given_server`, the test gets that file instead.
 """
 
-load(":more_tests.bzl", "MORE_TESTS")
+load(":more_tier.bzl", "MORE_TESTS")
 
 _SERVER = "//server:holdfast"
 _PATH = "server/holdfast"
