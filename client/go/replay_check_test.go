@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"holdfast.example/holdfast"
 )
@@ -39,34 +41,57 @@ func TestSelectOfStepsWarnsInTheFirstRun(t *testing.T) {
 	equal(t, log.count("only some of its goroutines"), 1)
 }
 
+// race reads two futures in goroutines whose ticks follow a fake clock, so that no stall of the
+// machine can change the order. It returns the name of the first to end. Unless it joins both, the
+// clock then stands still until resume is closed.
+func race(
+	t *testing.T, slow, fast *holdfast.Future[struct{}], joins bool, resume chan bool,
+	bubbles *sync.WaitGroup,
+) string {
+	winner := make(chan string)
+	bubbles.Go(func() {
+		synctest.Test(t, func(*testing.T) {
+			ended := make(chan string, 2)
+			go func() { _, _ = slow.Result(); ended <- "slow" }()
+			synctest.Wait() // The later result gets a head start.
+			go func() { _, _ = fast.Result(); ended <- "fast" }()
+			first := <-ended
+			if joins {
+				<-ended
+			}
+			winner <- first
+			<-resume // A channel from outside the bubble stops its clock.
+			if !joins {
+				<-ended
+			}
+		})
+	})
+	return <-winner
+}
+
 func TestSelectOfEndedFuturesWarnsAndGetsTheEarliest(t *testing.T) {
 	f := startFlows(t)
+	var bubbles sync.WaitGroup
+	defer bubbles.Wait()
+	resume := make(chan bool)
+	defer close(resume)
 	var winner atomic.Value
 	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
 		slow, fast := holdfast.Timer(ctx, job, 2*day), holdfast.Timer(ctx, job, day)
 		if err := holdfast.Sleep(ctx, job, 3*day); err != nil {
 			return 0, err
 		}
-		ended := make(chan string, 2)
-		go func() { _, _ = fast.Result(); ended <- "fast" }()
-		go func() { _, _ = slow.Result(); ended <- "slow" }()
-		switch winner.Store(<-ended); job.Data {
-		case "return":
+		winner.Store(race(t, slow, fast, job.Data == "join", resume, &bubbles))
+		if job.Data == "return" {
 			return 0, nil
-		case "join":
-			<-ended
 		}
 		return 0, f.act(ctx, job, "book", 0)
 	})
 	for kind, want := range map[string]string{"step": "fast1", "return": "fast1", "join": "fast0"} {
-		var got string
-		for try := 0; try < 5 && got != want; try++ { // A busy machine can stall for a whole tick.
-			log := f.logged()
-			f.root(kind)
-			equal(t, f.drain(), drained{Done: 1})
-			got = fmt.Sprint(winner.Load(), log.count("replay_may_differ"))
-		}
-		equal(t, got, want)
+		log := f.logged()
+		f.root(kind)
+		equal(t, f.drain(), drained{Done: 1})
+		equal(t, fmt.Sprint(winner.Load(), log.count("replay_may_differ")), want)
 	}
 }
 
