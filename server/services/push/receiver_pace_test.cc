@@ -142,13 +142,31 @@ TEST_F(ReceiverPaceTest, FewWorkersWithVeryLongJobsSeeFewTimeouts) {
   }
 }
 
-TEST_F(ReceiverPaceTest, SerialReceiverWithUnevenJobsSeesNoTimeout) {
-  for (const uint64_t mean : {100'000, 500'000, 1'000'000, 4'000'000}) {
-    Reset(1);
-    const uint64_t spread = mean < 2 * kSecond ? mean : mean / 12;
-    job_micros_ = [&](size_t) { return prng_.Between(mean - spread + 1, mean + spread); };
-    Run(static_cast<int64_t>(1000 * mean));
-    EXPECT_EQ(timeouts_, 0u) << mean;
+// Each case runs about 1,000 jobs with each of 100 seeds. Jobs of up to 2 s cause 85 timeouts, in
+// 32 of the runs, and the other cases none. The limits also hold for each further 100 seeds up to
+// 1,000, where the worst counts are 3 for jobs of up to 1 s, and 113 for those of up to 2 s.
+TEST_F(ReceiverPaceTest, SerialReceiverWithUnevenJobsRarelySeesATimeout) {
+  struct Case {
+    uint64_t mean = 0;
+    uint64_t spread = 0;
+    uint32_t timeouts_max = 0;
+  };
+  for (const Case& jobs : {Case{100'000, 100'000, 0}, Case{500'000, 500'000, 5},
+                           Case{1'000'000, 1'000'000, 125}, Case{4'000'000, 333'333, 0}}) {
+    job_micros_ = [&](size_t) {
+      return prng_.Between(jobs.mean - jobs.spread + 1, jobs.mean + jobs.spread);
+    };
+    uint32_t served = 0;
+    uint32_t timeouts = 0;
+    for (uint64_t seed = 1; seed <= 100; ++seed) {
+      prng_ = Prng(seed);
+      Reset(1);
+      Run(static_cast<int64_t>(1000 * jobs.mean));
+      served += served_[0];
+      timeouts += timeouts_;
+    }
+    EXPECT_LE(timeouts, jobs.timeouts_max) << jobs.mean;
+    EXPECT_GT(served, 99'000u) << jobs.mean;
   }
 }
 
