@@ -35,6 +35,7 @@ namespace holdfast {
 namespace {
 
 constexpr char kNoContent[] = "HTTP/1.1 204 No Content\r\n\r\n";
+constexpr char kClosing[] = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
 // More than the buffers of a loopback connection hold.
 constexpr size_t kLargePushBytes = 16 << 20;
 // Debian 13's libcurl reads and writes in each step, whatever the driver asks for. It loses more
@@ -283,13 +284,26 @@ TEST_F(HttpPushSenderTest, EarlyRefusalEndsTheRequestButEarlySuccessGetsTheWhole
   EXPECT_EQ(answer.get().status_code, 204u);
 }
 
+// The body leaves with the head, so this holds with every libcurl.
+TEST_F(HttpPushSenderTest, EarlySuccessThatClosesCountsIfTheBodyHasLeft) {
+  const std::string body(1000, 'x');
+  std::future<PushAnswer> answer = Push(listener_.Url(), body);
+  const ReceiverSocket connection(listener_.Accept());
+  connection.ReadHead();
+  connection.AwaitInput();
+  connection.Write(kClosing);
+  EXPECT_EQ(answer.get().status_code, 200u);
+  EXPECT_EQ(connection.ReadBytes(body.size()), body);
+}
+
 // libcurl stops writing at such a response. The job must not count as done with half of its body.
 TEST_F(HttpPushSenderTest, EarlySuccessThatClosesCountsOnlyWithTheWholeBody) {
   const std::string body(kLargePushBytes, 'x');
-  constexpr char kClosing[] = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
-  // If this thread stalls for a second, the node gives up.
   bool has_all = false;
-  for (int tries = 0; tries < 30 && !has_all; ++tries) {
+  // The node gives up if this thread takes nothing for a second. Only that excuses a short body.
+  bool may_have_stalled = true;
+  for (int pushes = 0; pushes < 5 && may_have_stalled; ++pushes) {
+    const auto begin = std::chrono::steady_clock::now();
     std::future<PushAnswer> answer = Push(listener_.Url(), body);
     const ReceiverSocket reads(listener_.Accept());
     reads.ReadHead();
@@ -297,6 +311,8 @@ TEST_F(HttpPushSenderTest, EarlySuccessThatClosesCountsOnlyWithTheWholeBody) {
     // libcurl has a timer that ends 200 ms after it began to connect.
     answer.wait_for(std::chrono::milliseconds(250));
     has_all = reads.ReadBytes(body.size()) == body;
+    may_have_stalled =
+        !has_all && std::chrono::steady_clock::now() - begin >= std::chrono::seconds(1);
     EXPECT_EQ(answer.get().status_code, has_all ? 200u : 0u);
   }
   EXPECT_TRUE(has_all || !kDriverOrdersSteps);
