@@ -7,7 +7,8 @@ import grpc
 
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.process import ProcessFailed
+from tests.harness.wait import PATIENCE_S
 
 BINARY = sys.argv.pop(1)
 JOBS = "/holdfast.v1.Holdfast/"
@@ -39,21 +40,30 @@ def leader(*arguments):
     return headers(*arguments).get("holdfast-leader")
 
 
+def make_leader(cluster, node):
+    """Returns when every node knows that `node` leads."""
+    number = node.settings["node_id"]
+
+    def is_known():
+        node.cli("cluster", "transfer", number)
+        return all(each.ask("cluster", "status")["leaders"] == [number] for each in cluster)
+
+    node.wait_until(is_known, f"node {number} to lead", ignore=ProcessFailed)
+
+
 class HintsTest(unittest.TestCase):
     def test_both_servers_name_only_another_leader_that_advertises(self):
         cluster = self.enterContext(Cluster(BINARY, 3, node_class=MixedNode, shards=1))
         first, second, third = cluster
-        self.while_leading(second, self.check_named, first, second, third)
-        self.while_leading(first, self.check_named, second, first, third)
-        self.while_leading(third, self.check_not_named, second)
-
-    def while_leading(self, node, check, *arguments):
-        """Tries again, because the cluster moves a leader back after a few seconds."""
-        def attempt():
-            node.cli("cluster", "transfer", node.settings["node_id"])
-            check(*arguments)
-            return True
-        wait_until(attempt, ignore=AssertionError)
+        # Otherwise the cluster moves a leader back after a few seconds.
+        first.wait_until(lambda: first.cli("cluster", "set", "--balance", "off"),
+                         ignore=ProcessFailed)
+        make_leader(cluster, second)
+        self.check_named(first, second, third)
+        make_leader(cluster, first)
+        self.check_named(second, first, third)
+        make_leader(cluster, third)
+        self.check_not_named(second)
 
     def check_named(self, asked, leading, silent):
         hint = headers(asked, JOBS + "Enqueue", ENQUEUE)
