@@ -11,6 +11,8 @@ from tests.api.contract.contract import CALL_S, LONG_S, promise, span
 from tests.api.contract.history_promises import FINISHED, KEEP, REPLACING, HistoryContract
 from tests.api.contract.stubs import v1
 
+JOBS_MAX = 10
+
 
 class Waits(HistoryContract):
     def begin(self, job_id: int, **fields: Any) -> Any:
@@ -30,20 +32,29 @@ class Waits(HistoryContract):
                          job.state)
         return job
 
-    def await_end_without_record(self, end: Callable[[Any], Any]) -> Any:
-        """Tries again with a new job if it was gone before the wait began."""
+    def leaders_of(self, job_id: int) -> set[int]:
+        """The nodes' opinions on who leads the job's shard. 0: one of them knows no leader."""
+        views = [node.stubs[2].GetCluster(v1.GetClusterRequest(), timeout=CALL_S)
+                 for node in self.nodes]
+        return {view.leaders[job_id % len(view.leaders)] for view in views}
 
-        def attempt() -> Any:
+    def await_end_without_record(self, end: Callable[[Any], Any]) -> Any:
+        """Takes a new job if it was gone before the wait began, or if its shard changed leaders.
+
+        In a placed cluster, a wait follows the leader, and may miss the end on its way.
+        """
+        for _ in range(JOBS_MAX):
             lease = self.lease()
+            leaders = self.leaders_of(lease.job_id)
             waiting = self.begin(lease.job_id)
             end(lease)
-            if waiting.code() == grpc.StatusCode.NOT_FOUND:
-                return None
-            job = waiting.result().job
-            self.assertEqual((job.id, job.queue, job.state), (lease.job_id, self.queue, FINISHED))
-            return job.end.outcome != v1.JOB_OUTCOME_UNKNOWN and job
-
-        return self.eventually(attempt)
+            has_begun = waiting.code() != grpc.StatusCode.NOT_FOUND
+            if has_begun and len(leaders | self.leaders_of(lease.job_id)) == 1:
+                job = waiting.result().job
+                self.assertEqual((job.id, job.queue, job.state),
+                                 (lease.job_id, self.queue, FINISHED))
+                return job
+        self.fail(f"each of {JOBS_MAX} waits has found no job, or has met a change of leaders")
 
     @promise("WaitForJob", "Returns a job once it is finished")
     @promise("WaitForJobResponse.job", "The job in JOB_VIEW_BASIC, with its whole result")
