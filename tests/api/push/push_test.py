@@ -12,6 +12,7 @@ import shlex
 import signal
 import sys
 import threading
+import time
 import unittest
 
 from tests.api.http import http_node
@@ -20,11 +21,13 @@ from tests.api.push.receiver import OK, Authority, Receiver
 from tests.harness import ports
 from tests.harness.cluster import member_settings
 from tests.harness.no_warnings import STRICT
-from tests.harness.process import Process, run, temporary_folder
+from tests.harness.process import Process, ProcessFailed, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 from tests.pypi.packages import PACKAGES
 
 EDITS_MAX = 100_000
+STOPS_MAX = 4
+PROMPT_S = 1  # A stopping node waits 3 s for the responses to its pushes.
 sys.path.insert(0, PACKAGES)
 standardwebhooks = importlib.import_module("standardwebhooks")
 
@@ -272,6 +275,8 @@ class ThreeNodes(unittest.TestCase):
         nodes = [Node(self, shards=1, **settings) for settings in member_settings(3)]
         for node in nodes:
             node.wait_ready()
+        # A leader that moves for balance could repeat its pushes too.
+        wait_until(lambda: nodes[0].cli("cluster", "set", "--balance", "off"), ignore=ProcessFailed)
         release = threading.Event()
         self.addCleanup(release.set)
         # The first responses raise the pace, so that several pushes are then in flight.
@@ -295,15 +300,17 @@ class ThreeNodes(unittest.TestCase):
             self.assertEqual(len(counts), 20)
             return counts.total() - 20
 
-        leader, other = hold_pushes()
-        leader.signal(signal.SIGTERM)
-        wait_until(lambda: "stopping" in leader.log.read_text())
-        release.set()
-        self.assertEqual(leader.wait(), 0)
-        # On an overloaded machine, the answers may miss the stop's limit.
-        is_late = "have not ended in time" in leader.log.read_text()
-        self.assertLessEqual(count_repeats(other), 4 if is_late else 0)
-        leader.start().wait_ready()
+        for _ in range(STOPS_MAX):
+            leader, other = hold_pushes()
+            is_prompt, logged = self.stop_and_release(leader, release)
+            repeats = count_repeats(other)
+            leader.start().wait_ready()
+            if is_prompt:
+                break
+        else:
+            self.fail(f"in each of {STOPS_MAX} stops, the receiver needed {PROMPT_S} s to respond")
+        self.assertEqual(repeats, 0)
+        self.assertNotIn("have not ended in time", logged)
 
         leader, other = hold_pushes()
         other.call("Enqueue", queue="polled", jobs=[{"buried": True}])
@@ -320,6 +327,16 @@ class ThreeNodes(unittest.TestCase):
         job, = (json.loads(body) if status == 200 else
                 other.call("Reserve", queues=["polled"], wait="100s"))["jobs"]
         self.assertEqual((job["body"], job["attempts"]), (encoded(b"after"), 1))
+
+    def stop_and_release(self, node, release):
+        """Returns whether the responses were released in time, and the node's log of the stop."""
+        earlier, begin = len(node.log.read_text()), time.monotonic()
+        node.signal(signal.SIGTERM)
+        wait_until(lambda: "stopping" in node.log.read_text()[earlier:])
+        release.set()
+        is_prompt = time.monotonic() - begin < PROMPT_S
+        self.assertEqual(node.wait(), 0)
+        return is_prompt, node.log.read_text()[earlier:]
 
     @contextlib.contextmanager
     def editing(self, node):
