@@ -67,7 +67,8 @@ class Recovery(StandbyCase):
                 break
             regions.close()
         else:
-            self.skipTest(f"the machine stalled with each of {CLUSTERS_MAX} clusters")
+            self.fail(f"in each of {CLUSTERS_MAX} clusters, the loss of the region took more than "
+                      f"{SKIP_AFTER_S} s, so no standby was certainly protected")
 
         regions[10].kill()
         report = json.loads(regions.recover(10, "--unsafe", "--fence", "--format=json").stdout)
