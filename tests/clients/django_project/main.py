@@ -1,4 +1,7 @@
-"""Runs this folder's tests on a new node and a new PostgreSQL: main.py HOLDFAST [-k PATTERN]"""
+"""Runs this folder's tests on a new node and a new PostgreSQL.
+
+main.py HOLDFAST [-v] [-k PATTERN] [MODULE...]
+"""
 
 import contextlib
 import os
@@ -21,4 +24,4 @@ if __name__ == "__main__":
         django.setup()
         print("Django", django.__version__, flush=True)
         tests = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("*_test.py"))
-        unittest.main(None, argv=[*sys.argv, *tests])
+        unittest.main(None, defaultTest=tests)
