@@ -3,17 +3,20 @@
 Each run uses this checkout's library, with this server or with that of a release.
 """
 
+import concurrent.futures
 import os
 import pathlib
 import shutil
 import subprocess
 import tempfile
+import traceback
 from collections.abc import Sequence
 
 from tests.clients import library
 from tests.clients.released import builds
 
 RUNS = ("streams", "calls", "old-streams", "old-calls")
+RUNS_AT_ONCE = 2  # They mostly wait.
 # The variables that choose each path. Node.js falls back only if its server is old or fails.
 PATHS = {
     "python": {"streams": ["ENQUEUE_FORM=async"], "calls": ["WITHOUT_H2=1"]},
@@ -52,7 +55,14 @@ def check(holdfast: str, commit: str, languages: Sequence[str], runs: Sequence[s
         if not old and any(run.startswith("old-") for run in runs):
             command = ["tools/build/old_binary", commit, folder]
             old = subprocess.check_output(command, text=True).strip()
-        for language in languages:
-            program = build(language, pathlib.Path(tempfile.mkdtemp(dir=folder)))
-            for run in runs:
-                check_run(old if run.startswith("old-") else holdfast, language, run, program)
+        programs = {language: build(language, pathlib.Path(tempfile.mkdtemp(dir=folder)))
+                    for language in languages}
+        with concurrent.futures.ProcessPoolExecutor(RUNS_AT_ONCE) as pool:
+            results = {f"{language}: {run}": pool.submit(
+                check_run, old if run.startswith("old-") else holdfast, language, run, program)
+                for language, program in programs.items() for run in runs}
+    errors = {name: error for name, result in results.items() if (error := result.exception())}
+    for error in errors.values():
+        traceback.print_exception(error)
+    if errors:
+        raise SystemExit(f"these runs failed: {', '.join(errors)}")
