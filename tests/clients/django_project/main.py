@@ -24,4 +24,5 @@ if __name__ == "__main__":
         django.setup()
         print("Django", django.__version__, flush=True)
         tests = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("*_test.py"))
-        unittest.main(None, defaultTest=tests)
+        has_modules = sys.argv[-1] in tests and sys.argv[-2] != "-k"
+        unittest.main(None, argv=sys.argv if has_modules else [*sys.argv, *tests])
