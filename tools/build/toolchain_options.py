@@ -14,11 +14,19 @@ _PLUGIN = "-fplugin={}bin/tools/lint/clang_tidy_plugin.so"
 # tools/test compiles the fuzz targets only with asan.
 _TIDY = ("build:clang --define=tidy=on --copt={}",
          "build:asan --define=tidy=on --per_file_copt=_fuzz.cc@{}")
+# The flags of third_party/arm64.BUILD that are not the defaults of Debian's compilers. Replicas
+# must compute the same results as those on x86-64.
+_ARM64 = ("build --copt=-fsigned-char --copt=-ffp-contract=off --copt=-Wno-psabi",
+          "build --linkopt=-Wl,-z,max-page-size=65536",
+          # Clang rejects a precompiled header that was made with another kind of char.
+          "build:precompiled --copt=-funsigned-char")
 
 
 def options(system: str, bazel_version: str, machine: str, bazelrc: str) -> list[str]:
     """The lines to add to `bazelrc`."""
     lines = [] if system == "debian-12" else [_IMPORT.format(system)]
+    if machine == "aarch64":
+        lines += _ARM64
     folder = _HOST_FOLDER
     if bazel_version.startswith("bazel 7."):
         lines.append(_IMPORT.format("bazel7"))

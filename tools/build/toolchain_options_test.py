@@ -29,11 +29,20 @@ class Options(unittest.TestCase):
 
     def test_bazel_7_finds_the_precompiled_headers(self):
         for machine, folder in ("x86_64", "k8-opt-exec"), ("aarch64", "aarch64-opt-exec"):
-            self.assertEqual(options("debian-13", "bazel 7.7.1- (@non-git)", machine, _BAZELRC), [
+            lines = options("debian-13", "bazel 7.7.1- (@non-git)", machine, _BAZELRC)
+            self.assertEqual([lines[0], *lines[-2:]], [
                 "import %workspace%/tools/build/debian-13.bazelrc",
                 "import %workspace%/tools/build/bazel7.bazelrc",
                 f"build:clang --copt=-include-pch,bazel-out/{folder}/bin/plain.pch",
             ])
+            self.assertEqual(len(lines) == 3, machine == "x86_64")
+
+    def test_arm64_computes_like_x86_64(self) -> None:
+        for system in "debian-12", "debian-13":
+            words = [word for line in options(system, "bazel no_version", "aarch64", _BAZELRC)
+                     if line.startswith("build ") for word in line.split()]
+            self.assertIn("--copt=-fsigned-char", words)
+            self.assertIn("--copt=-ffp-contract=off", words)
 
 
 class System(unittest.TestCase):
