@@ -1,6 +1,8 @@
 """What tools/dev asks of an engine. tests/dev/container uses a real one."""
 
+import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -17,6 +19,13 @@ case $1 in
   *) printf '%s\\n' "${0##*/}" "$@"; exit 7 ;;
 esac
 """
+_UNAME = """
+case $1 in
+  -s) echo "${KERNEL:-Linux}" ;;
+  *) echo "${MACHINE:-x86_64}" ;;
+esac
+"""
+_APPLE_SILICON = {"KERNEL": "Darwin", "MACHINE": "root:xnu/RELEASE_ARM64_T6000 arm64"}
 
 
 class Dev(unittest.TestCase):
@@ -29,7 +38,7 @@ class Dev(unittest.TestCase):
             shutil.copy(f"tools/{name}", self.clone / "tools" / name)
         for name in _PROGRAMS:
             (self.bin / name).symlink_to(f"/usr/bin/{name}")
-        self.install("uname", 'echo "${KERNEL:-Linux}"')
+        self.install("uname", _UNAME)
         self.install("docker", _ENGINE)
 
     def install(self, name: str, script: str) -> None:
@@ -45,6 +54,12 @@ class Dev(unittest.TestCase):
         done = self.call(*command, **variables)
         self.assertEqual(done.returncode, 7, done.stderr)
         return done.stdout.splitlines()
+
+    def platform_and_volume(self, tool: str, **variables: str) -> tuple[str, str]:
+        """The container's platform, and what its volume's name has after the user's id."""
+        call = " ".join(self.engine_call(tool, **variables))
+        return ("".join(re.findall(r"--platform=(\S+)", call)),
+                re.findall(r"--volume=holdfast-dev-\d+(\S*):", call)[0])
 
     def test_run_and_test_continue_with_their_arguments(self) -> None:
         for tool, *arguments in ("tools/run", "--zone", "a b"), ("tools/test", "--changed", "HEAD"):
@@ -86,6 +101,30 @@ class Dev(unittest.TestCase):
         (self.clone / "tools/packages-tests.txt").write_text("jq\n")
         self.assertIn("building the image", self.call("tools/test").stderr)
 
+    def test_each_architecture_has_a_volume(self) -> None:
+        amd64, arm64 = ("linux/amd64", ""), ("linux/arm64", "-arm64")
+        for variables, run, test in (
+                (_APPLE_SILICON, amd64, amd64),
+                (_APPLE_SILICON | {"MACHINE": "root:xnu/RELEASE_ARM64_T6000 x86_64"}, amd64, amd64),
+                (_APPLE_SILICON | {"HOLDFAST_DEV_PLATFORM": "linux/amd64"}, amd64, amd64),
+                (_APPLE_SILICON | {"HOLDFAST_DEV_PLATFORM": "linux/arm64"}, arm64, arm64),
+                ({"KERNEL": "Darwin"}, amd64, amd64),
+                ({}, ("", ""), ("", "")),
+                ({"MACHINE": "aarch64"}, ("", "-arm64"), ("", "-arm64")),
+                ({"MACHINE": "aarch64", "HOLDFAST_DEV_PLATFORM": "linux/amd64"}, amd64, amd64)):
+            with self.subTest(variables):
+                self.assertEqual(self.platform_and_volume("tools/run", **variables), run)
+                self.assertEqual(self.platform_and_volume("tools/test", **variables), test)
+
+    def test_emulated_command_says_so_and_does_not_lend_its_image(self) -> None:
+        self.assertIn("emulated", self.call("tools/test", **_APPLE_SILICON).stderr)
+        self.assertIn("emulated", self.call("tools/run", **_APPLE_SILICON).stderr)
+        native = self.call("tools/run", HOLDFAST_DEV_PLATFORM="linux/arm64", **_APPLE_SILICON)
+        self.assertNotIn("emulated", native.stderr)
+        self.assertRegex((self.bin / "docker.built").read_text(),
+                         "linux/amd64 .*--target tests .*\n.*linux/arm64 .*--target server ")
+        self.assertNotIn("emulated", self.call("tools/test", KERNEL="Darwin").stderr)
+
     def test_settings_pass_by_name_unless_they_describe_the_host(self) -> None:
         call = self.engine_call("tools/dev", "env", HOLDFAST_TOKEN="secret", HOLDFAST_CACHE="/c")
         self.assertEqual([word for word in call if word.startswith("--env")],
@@ -96,6 +135,57 @@ class Dev(unittest.TestCase):
         call = self.engine_call("tools/container/holdfast", "--help", RUNNING="1")
         self.assertEqual((call[1], call[-1]), ("exec", "--help"))
         self.assertIn(f"--name={call[-5]}", self.engine_call("tools/run"))
+
+
+class GeneratedOptions(unittest.TestCase):
+    """tools/setup in a clone that several systems share. The generators print the system's name."""
+
+    def setUp(self) -> None:
+        self.clone = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.home = self.clone / "home"
+        for name, text in {
+            "packages.txt": "bash",
+            "build/system": "#!/bin/sh\necho debian-12",
+            "build/bin/bazel": "#!/bin/sh",
+            "build/bin/dpkg-query": "#!/bin/sh\necho bash installed",
+            "build/build_cache.py": "import os; open('cache.bazelrc', 'w').write(os.getenv('ON'))",
+            "build/toolchain_options.py": "import os; print(os.getenv('ON'), end='')",
+        }.items():
+            file = self.clone / "tools" / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(f"{text}\n")
+            file.chmod(0o755)
+        shutil.copy("tools/setup", self.clone / "tools")
+
+    def enter(self, system: str) -> None:
+        """Replaces the home folder, as a container's volume does."""
+        # With this stamp, tools/setup leaves tzdata alone.
+        stamp = self.clone / system / ".cache/holdfast/tzdata-checked"
+        stamp.parent.mkdir(parents=True, exist_ok=True)
+        stamp.write_text("bash installed")
+        self.home.unlink(missing_ok=True)
+        self.home.symlink_to(system)
+
+    def set_up(self, system: str) -> None:
+        self.enter(system)
+        subprocess.run(["tools/setup", "server"], cwd=self.clone, check=True, timeout=120, env={
+            "PATH": f"{self.clone}/tools/build/bin:{os.defpath}", "HOME": str(self.home),
+            "ON": system, "HOLDFAST_DEV_HOST": "" if system == "host" else "Darwin"})
+
+    def options(self) -> list[str]:
+        return [(self.clone / f"{name}.bazelrc").read_text() for name in ("cache", "toolchain")]
+
+    def test_each_architecture_keeps_its_options(self) -> None:
+        for system in "host", "amd64", "arm64":
+            self.set_up(system)
+        for system in "amd64", "arm64":
+            self.enter(system)
+            self.assertEqual(self.options(), [system] * 2)
+
+    def test_host_replaces_the_links_of_a_container(self) -> None:
+        self.set_up("arm64")
+        self.set_up("host")
+        self.assertEqual(self.options(), ["host"] * 2)
 
 
 if __name__ == "__main__":
