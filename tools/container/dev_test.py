@@ -101,11 +101,11 @@ class Dev(unittest.TestCase):
         (self.clone / "tools/packages-tests.txt").write_text("jq\n")
         self.assertIn("building the image", self.call("tools/test").stderr)
 
-    def test_each_architecture_has_a_volume(self) -> None:
+    def test_run_is_native_and_each_architecture_has_a_volume(self) -> None:
         amd64, arm64 = ("linux/amd64", ""), ("linux/arm64", "-arm64")
         for variables, run, test in (
-                (_APPLE_SILICON, amd64, amd64),
-                (_APPLE_SILICON | {"MACHINE": "root:xnu/RELEASE_ARM64_T6000 x86_64"}, amd64, amd64),
+                (_APPLE_SILICON, arm64, amd64),
+                (_APPLE_SILICON | {"MACHINE": "root:xnu/RELEASE_ARM64_T6000 x86_64"}, arm64, amd64),
                 (_APPLE_SILICON | {"HOLDFAST_DEV_PLATFORM": "linux/amd64"}, amd64, amd64),
                 (_APPLE_SILICON | {"HOLDFAST_DEV_PLATFORM": "linux/arm64"}, arm64, arm64),
                 ({"KERNEL": "Darwin"}, amd64, amd64),
@@ -118,9 +118,7 @@ class Dev(unittest.TestCase):
 
     def test_emulated_command_says_so_and_does_not_lend_its_image(self) -> None:
         self.assertIn("emulated", self.call("tools/test", **_APPLE_SILICON).stderr)
-        self.assertIn("emulated", self.call("tools/run", **_APPLE_SILICON).stderr)
-        native = self.call("tools/run", HOLDFAST_DEV_PLATFORM="linux/arm64", **_APPLE_SILICON)
-        self.assertNotIn("emulated", native.stderr)
+        self.assertNotIn("emulated", self.call("tools/run", **_APPLE_SILICON).stderr)
         self.assertRegex((self.bin / "docker.built").read_text(),
                          "linux/amd64 .*--target tests .*\n.*linux/arm64 .*--target server ")
         self.assertNotIn("emulated", self.call("tools/test", KERNEL="Darwin").stderr)

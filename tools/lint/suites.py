@@ -7,7 +7,8 @@ from tools.lint import tree as trees
 from tools.suites import table
 
 # Runners that a suite starts through another script, which must name them.
-_STARTED_BY = {"tests/compat/package/lintian": "tools/build/toolchain_tests"}
+_STARTED_BY = {"tests/compat/package/lintian": "tools/build/toolchain_tests",
+               "tests/dev/arm64_build": "tests/dev/arm64"}
 
 
 def _is_runner(tree: trees.Tree, path: str) -> bool:
