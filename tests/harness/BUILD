@@ -41,6 +41,13 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+holdfast_python_test(
+    name = "overlap_test",
+    size = "small",
+    srcs = [":python"],
+    main = "overlap_test.py",
+)
+
 filegroup(
     name = "javascript",
     srcs = glob(["*.mjs"]),

@@ -6,7 +6,7 @@ import multiprocessing
 import sys
 import unittest
 from collections.abc import Iterator
-from typing import Any
+from typing import NoReturn
 
 _AT_ONCE = 3
 
@@ -34,11 +34,11 @@ def _run_group(number: int) -> tuple[bool, str]:
     return result.wasSuccessful(), report.getvalue()
 
 
-class _Program(unittest.TestProgram):
-    def runTests(self) -> None:
+class _Runner(unittest.TextTestRunner):
+    def run(self, test: unittest.TestSuite | unittest.TestCase) -> NoReturn:
         groups: dict[object, unittest.TestSuite] = {}
-        for test in _tests_in(unittest.TestSuite([self.test])):
-            groups.setdefault(_group_of(test), unittest.TestSuite()).addTest(test)
+        for one in _tests_in(unittest.TestSuite([test])):
+            groups.setdefault(_group_of(one), unittest.TestSuite()).addTest(one)
         _groups.extend(groups.values())
         failed = 0
         context = multiprocessing.get_context("fork")
@@ -50,6 +50,6 @@ class _Program(unittest.TestProgram):
         sys.exit(1 if failed or not _groups else 0)
 
 
-def main(**options: Any) -> None:
+def main() -> None:
     """Replaces unittest.main(). The file must not start a node or a thread before this call."""
-    _Program(**options)
+    unittest.main(testRunner=_Runner)
