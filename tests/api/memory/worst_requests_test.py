@@ -150,8 +150,9 @@ class GrpcTest(LimitedNodeTest):
                 wire.send(frames.DataFrame(stream, flags=["END_STREAM"]))
             for wire, stream in calls[24::25]:
                 self.assertEqual(wire.reply(stream).reason, "OVERLOADED")
-            # Each loop also holds the message that it is parsing.
-            self.check_peak("100 waiting calls", BUFFERS_MIB + LOOPS * 2 * MESSAGE_BYTES // MIB)
+            # Each loop also holds the message that it is parsing, and its parsed form. Malloc keeps
+            # the smaller buffers that decompression has outgrown, which add up to a third copy.
+            self.check_peak("100 waiting calls", BUFFERS_MIB + LOOPS * 3 * MESSAGE_BYTES // MIB)
             small = framed(v1.EnqueueRequest(queue="q", jobs=[{"body": bytes(1000)}]))
             self.assertEqual(self.connect().call(API + "Enqueue", small).status, h2.OK)
             for wire, _ in calls:
