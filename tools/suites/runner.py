@@ -20,7 +20,7 @@ _BAZEL_FLAGS = ("--keep_going", "--color=no", "--curses=no", "--show_progress",
 _PRINTERS = {
     "arm64": ("tools/build/release_binary", "--arch", "arm64"),
     "parsers": ("bazel", "query", "attr(generator_function, holdfast_fuzz_test, //...)"),
-    "tuned": ("tools/build/tuned_binary", "--dynamic-too"),
+    "tuned": ("tools/build/tuned_binary", "--for-tests"),
 }
 _OUTPUT_PERIOD_S = 0.05
 
