@@ -30,7 +30,7 @@ def _group_of(test: unittest.TestCase) -> object:
 
 def _run_group(number: int) -> tuple[bool, str]:
     report = io.StringIO()
-    result = unittest.TextTestRunner(report, verbosity=2).run(_groups[number])
+    result = unittest.TextTestRunner(report).run(_groups[number])
     return result.wasSuccessful(), report.getvalue()
 
 
