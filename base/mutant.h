@@ -374,6 +374,9 @@ enum class Mutant : uint16_t {
   // The limit on a group's jobs.
   kOwnCapIgnored,        // the queue's group_max_jobs applies despite an override
   kFullGroupBlocksLane,  // an outbox entry waits for room in its group
+  // Abandoned leases.
+  kAbandonedJobBuried,  // a worker that leaves buries a job that it may never have seen
+  kAbandonLengthens,    // an abandoned lease gets the whole grace, even if it had less left
   kCount,
 };
 

@@ -85,6 +85,7 @@ holdfast_package(
         "//client",
         "//proto/grpc:standard",
         "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/basic/v1:text",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/v1",

@@ -25,6 +25,7 @@
 #include "cli/jobs/batch_commands.h"
 #include "cli/jobs/pending_commands.h"
 #include "cli/jobs/task_commands.h"
+#include "proto/holdfast/basic/v1/basic_text.h"
 #include "server/config/unexpected_flag.h"
 
 namespace holdfast {
@@ -57,6 +58,15 @@ void AddVersion(CLI::App* app, CliContext* context) {
   app->set_version_flag("--version", text, "Print the version and exit");
   app->add_subcommand("version", "Prints the version")->callback([text] {
     std::printf("%s\n", text().c_str());
+  });
+}
+
+void AddProto(CLI::App* app, CliContext* context) {
+  app->add_subcommand("proto", "Prints the .proto file of the basic gRPC API")->callback([context] {
+    const std::string text = context->json()
+                                 ? nlohmann::json({{"proto", kBasicProtoText}}).dump(2) + "\n"
+                                 : kBasicProtoText;
+    std::printf("%s", text.c_str());
   });
 }
 
@@ -209,6 +219,7 @@ void AddAllCommands(CLI::App* app, CliContext* context, AddCommands add_more) {
   AddInitCommand(app, [context](const absl::Status& status) { context->Fail(status); });
   AddHealthCommand(app, context);
   AddVersion(app, context);
+  AddProto(app, context);
   AddCompletionCommand(app);
   if (add_more != nullptr) add_more(app, context);
   RefuseOctalNumbers(app);

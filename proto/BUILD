@@ -17,6 +17,7 @@ filegroup(
         "//proto/google/rpc:rpc_descriptor_set.pb",
         "//proto/holdfast/auth/v1:auth_descriptor_set.pb",
         "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
+        "//proto/holdfast/basic/v1:basic_descriptor_set.pb",
         "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
         "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
         "//proto/holdfast/placement/v1:placement_descriptor_set.pb",

@@ -48,6 +48,8 @@ constexpr Contract kPush = {"holdfast.push.v1", "proto/holdfast/push/v1/push_des
 constexpr Contract kPlacement = {"holdfast.placement.v1",
                                  "proto/holdfast/placement/v1/placement_descriptor_set.pb",
                                  "proto/testdata/placement_contract.golden", 1};
+constexpr Contract kBasic = {"holdfast.basic.v1", "proto/holdfast/basic/v1/basic_descriptor_set.pb",
+                             "proto/testdata/basic_contract.golden", 1};
 
 // The files of the package, by its descriptor set.
 std::vector<const FileDescriptor*> LoadContract(const Contract& contract, DescriptorPool* pool) {
@@ -81,7 +83,7 @@ const FileDescriptor* Build(DescriptorPool* pool, const FileDescriptorProto& pro
 class ContractOf : public testing::TestWithParam<Contract> {};
 INSTANTIATE_TEST_SUITE_P(Packages, ContractOf,
                          testing::Values(kPublic, kPeer, kBackup, kAuth, kManage, kSchedule, kPush,
-                                         kPlacement));
+                                         kPlacement, kBasic));
 
 TEST_P(ContractOf, EveryFileKeepsTheRules) {
   DescriptorPool pool;

@@ -9,6 +9,7 @@ load("//tools/build:joined.bzl", "JoinedInfo")
 API_SOURCES = [
     "//proto/holdfast/auth/v1:sources",
     "//proto/holdfast/backup/v1:sources",
+    "//proto/holdfast/basic/v1:sources",
     "//proto/holdfast/manage/v1:sources",
     "//proto/holdfast/placement/v1:sources",
     "//proto/holdfast/push/v1:sources",

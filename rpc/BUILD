@@ -14,6 +14,7 @@ holdfast_package(
         "//base",
         "//base:pure",
         "//proto/grpc:standard",
+        "//proto/holdfast/basic/v1:text",
         "@absl",
         "@grpc//:grpc++",
         "@protobuf",

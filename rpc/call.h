@@ -14,6 +14,7 @@
 #include <grpcpp/support/status.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -66,6 +67,8 @@ class Call {
   const Method& method() const { return *method_; }
   Connection& connection() const { return *connection_; }
   Executor* loop() const { return loop_; }
+  // The client's deadline, by the loop's MonotonicMicros. INT64_MAX: it has none.
+  int64_t deadline_micros() const { return deadline_micros_; }
   // The first value of a request header with this lowercase name. "": there is none.
   virtual std::string_view Metadata(std::string_view name) const = 0;
 
@@ -100,6 +103,7 @@ class Call {
   Executor* loop_ = nullptr;
   Observer* observer_ = nullptr;
   bool aborted_by_server_ = false;
+  int64_t deadline_micros_ = INT64_MAX;
 
  private:
   std::shared_ptr<void> guard_state_;

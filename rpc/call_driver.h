@@ -65,6 +65,8 @@ class CallDriver final : public Call {
 
   // Any thread. `method` may be nullptr. Earlier events wait for this call.
   void Start(const Method* method, std::shared_ptr<void> owner);
+  // REQUIRES: called in the loop's task that calls Start.
+  void set_deadline_micros(int64_t at_micros) { deadline_micros_ = at_micros; }
   void OnReadable();
   void OnWritten();
   // The wire's last event.

@@ -1,6 +1,6 @@
 // The other end of a connection, as its calls and the guard see it.
 //
-// Thread-safety: constant from the first call on, except for the last two members.
+// Thread-safety: constant from the first call on, except for the last three members.
 
 #ifndef HOLDFAST_RPC_CONNECTION_H_
 #define HOLDFAST_RPC_CONNECTION_H_
@@ -29,6 +29,9 @@ struct Connection {
   std::shared_ptr<void> guard_state = nullptr;
   // The server closes it because of an error or a limit. Written on the loop of its calls.
   bool closed_by_server = false;
+  // Calls whose client may be too busy to respond to pings or to read. While there are any, only
+  // TCP decides whether the client is gone. Used on the loop of its calls.
+  uint32_t busy_calls = 0;
 };
 
 }  // namespace holdfast::rpc

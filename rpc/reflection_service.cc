@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "base/check.h"
 #include "proto/grpc/reflection.pb.h"
+#include "proto/holdfast/basic/v1/basic_text.h"
 
 namespace holdfast::rpc {
 namespace {
@@ -18,12 +20,22 @@ using google::protobuf::FileDescriptor;
 using grpc::reflection::v1::ServerReflectionRequest;
 using grpc::reflection::v1::ServerReflectionResponse;
 
+// Generated descriptors have no comments. Those of the basic API are its whole reference.
+google::protobuf::SourceCodeInfo CommentsOfBasicApi() {
+  google::protobuf::FileDescriptorSet set;
+  CHECK(set.ParseFromArray(kBasicProtoDescriptors, sizeof(kBasicProtoDescriptors)));
+  return set.file(0).source_code_info();
+}
+
 void ReflectFile(const FileDescriptor* file, ServerReflectionResponse* out) {
   if (file == nullptr) return;
   std::vector<const FileDescriptor*> files = {file};
   for (size_t next = 0; next < files.size(); ++next) {
     google::protobuf::FileDescriptorProto proto;
     files[next]->CopyTo(&proto);
+    if (proto.package() == "holdfast.basic.v1") {
+      *proto.mutable_source_code_info() = CommentsOfBasicApi();
+    }
     out->mutable_file_descriptor_response()->add_file_descriptor_proto(proto.SerializeAsString());
     for (int i = 0; i < files[next]->dependency_count(); ++i) {
       const FileDescriptor* const imported = files[next]->dependency(i);

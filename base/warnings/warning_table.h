@@ -195,6 +195,11 @@ inline constexpr WarningKind kWarnIronHeadersMissing = {
     "The queue has subscribers that were set through another protocol, so its pushes "
     "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
     "one call, or run holdfast queue set with --push-ironmq."};
+inline constexpr WarningKind kWarnSettledLate = {
+    "settled_late", "0.5.0", true, false,
+    "A worker of the basic API settled a job after its lease had ended, so the job "
+    "could have run twice. Keep the Reserve call open until its jobs are settled, and"
+    " check that no proxy cuts it. If the job needs more time, raise max_run_seconds."};
 inline constexpr WarningKind kWarnWorkerOnTopic = {
     "worker_on_topic", "0.4.0", true, true,
     "The queue pushes its jobs, and a job that this worker takes reaches no "
@@ -436,6 +441,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnCopyIgnoresSqsSettings,
     &kWarnIronAlertsIgnored,
     &kWarnIronHeadersMissing,
+    &kWarnSettledLate,
     &kWarnWorkerOnTopic,
     &kWarnWorkerRetriesIgnored,
     &kWarnWorkerSkipsDeadLetters,

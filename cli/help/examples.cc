@@ -202,6 +202,7 @@ constexpr HelpExample kHelpExamples[] = {
      "Save completion for zsh. Then add 'source ~/.holdfast.zsh' to ~/.zshrc"},
     {"completion", "fish > ~/.config/fish/completions/holdfast.fish",
      "Install completion for fish"},
+    {"proto", "> basic.proto", "Save the file, to generate a client in any language"},
     {"version", "--libraries", "Print the versions of Holdfast and its libraries"},
 };
 

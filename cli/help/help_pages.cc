@@ -61,7 +61,7 @@ std::vector<OverviewGroup> OverviewGroups() {
         {"pending task transit", "Manages work that is under way"},
         {"beanstalkd import-binlog", "Replaces beanstalkd"},
         {"bench support-bundle kubernetes", "Runs tools for operators"},
-        {"help completion version", "Helps you use this program"}}},
+        {"help completion proto version", "Helps you use this program"}}},
   };
 }
 

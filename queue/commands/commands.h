@@ -31,6 +31,8 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine);
 Outcome Execute(const TouchCommand& command, MachineParts* machine);
 Outcome Execute(const BuryCommand& command, MachineParts* machine);
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine);
+Outcome Execute(const AbandonCommand& command, MachineParts* machine);
+Outcome Execute(const NotifyHolderCommand& command, MachineParts* machine);
 // kick.cc
 Outcome Execute(const KickCommand& command, MachineParts* machine);
 Outcome Execute(const KickJobsCommand& command, MachineParts* machine);

@@ -265,6 +265,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
     FreeKeyInReserve(queue, &job);
     return MakeReady(queue, node);
   }
+  if (job.holder.is_abandoned()) return ReturnFromClosedHolder(queue, node);
   notices_->NoteEnded(job, EndedLease::Why::kExpired);
   if (MutantIs(Mutant::kRecordWithoutDelete) && KeepsRecord(job, queue->record.options)) {
     return Finish(queue, node, {.ending = Ending::kDone});
@@ -298,13 +299,20 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   Job& job = node->job;
   FreeKeyInReserve(queue, &job);
   // A holder that had only left can be closed with its node, which is no loss.
-  const bool lost = holder.lost && holder.closed != 0;
+  const bool is_abandoned = job.holder.is_abandoned();
+  const bool lost = is_abandoned || (holder.lost && holder.closed != 0);
   if (!lost || MutantIs(Mutant::kLossNotCounted)) return MakeReady(queue, node);
   ++job.losses;
   RecordFailure(queue, &job, FailureCause::kWorkerLost);
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
   if (!AsReserved(job).is_last_try() || !IsExhausted(policy, job)) return MakeReady(queue, node);
-  if (holder.last_tries == 1 || MutantIs(Mutant::kCompanyBuried)) {
+  // The count of an open row falls as its jobs go, unless they were left together.
+  const bool is_alone = is_abandoned ? !holder.lost : holder.last_tries == 1;
+  if (is_alone && is_abandoned && job.losses < kAbandonedLossesMin &&
+      !MutantIs(Mutant::kAbandonedJobBuried)) {
+    return MakeReady(queue, node);
+  }
+  if (is_alone || MutantIs(Mutant::kCompanyBuried)) {
     return Bury(queue, node, BuriedReason::kAttemptsExhausted);
   }
   const LogDuration apart = DelayApart(policy, job, holder.last_tries);

@@ -142,6 +142,15 @@ void NeedFor(const SettlePendingCommand& command, LogTime now, const MachinePart
   for (const LeaseRef& named : command.leases) NeedRelease(named.job, now, machine, needs);
 }
 
+void NeedFor(const AbandonCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  NeedLeases(command.leases, machine, needs);
+}
+
+void NeedFor(const NotifyHolderCommand& command, LogTime, const MachineParts& machine,
+             Needs* needs) {
+  NeedLeases(command.leases, machine, needs);
+}
+
 void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr || !command.job.has_value()) return;

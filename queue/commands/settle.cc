@@ -2,6 +2,7 @@
 // deleting by id, without a lease.
 
 #include <algorithm>
+#include <set>
 #include <string>
 
 #include "base/mutant.h"
@@ -264,6 +265,49 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
     item->state = node->job.state;
   };
   return SettleEach(command.leases, LeaseRule::kValid, machine, give_back);
+}
+
+Outcome Execute(const AbandonCommand& command, MachineParts* machine) {
+  if (command.grace < LogDuration()) return Refused(OutcomeCode::kInvalidArgument);
+  const LogTime latest = machine->now() + command.grace;
+  std::set<Holder> holders;
+  const auto abandon = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t) {
+    Job& job = node->job;
+    if (job.holder.none()) item->code = OutcomeCode::kLeaseInvalid;
+    if (job.holder.none() || job.holder.is_abandoned()) return;
+    machine->lifecycle.Unlink(queue, node);
+    job.started = StartOfLease(job);
+    job.holder = job.holder.Abandoned();
+    job.due = MutantIs(Mutant::kAbandonLengthens) ? latest : std::min(job.due, latest);
+    machine->lifecycle.Link(queue, node);
+    holders.insert(job.holder);
+  };
+  Outcome outcome = UseEachLease(command.leases, LeaseRule::kValid, machine, abandon);
+  // Notes how many jobs on their last try were left together.
+  for (const Holder& holder : holders) machine->tables.holders.Close(holder, HolderEnd::kLeft);
+  return outcome;
+}
+
+Outcome Execute(const NotifyHolderCommand& command, MachineParts* machine) {
+  if (command.leases.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
+  Outcome outcome;
+  for (const LeaseRef& lease : command.leases) {
+    outcome.items.push_back({.job = lease.job, .due = {}});
+    QueueState* queue = nullptr;
+    JobNode* node = nullptr;
+    if (command.holder.none()) {
+      if (FindLease(lease, *machine, &queue, &node) != OutcomeCode::kOk) continue;
+      machine->notices.NoteEnded(node->job, EndedLease::Why::kLast);
+      continue;
+    }
+    // Ignores the scope, so that no caller can end the care for another tenant's running job.
+    node = machine->tables.jobs.Find(lease.job);
+    const bool runs = node != nullptr && node->job.state == JobState::kReserved &&
+                      node->job.token == lease.token && machine->now() < node->job.due &&
+                      machine->tables.queues.FindOwner(node->job) != nullptr;
+    if (!runs) machine->notices.NoteSettledLate(lease.job, lease.token, command.holder);
+  }
+  return outcome;
 }
 
 Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {

@@ -746,19 +746,35 @@ struct SettlePendingCommand {
   PendingAction action = PendingAction::kRenew;
 };
 
+// The worker of these leases has left, perhaps without having seen their jobs. Each lease lasts at
+// most `grace` from now, and its expiry counts as a loss (lost_jobs.h). A repeat changes nothing.
+// The items have only codes: also kLeaseInvalid for a lease without a holder.
+struct AbandonCommand {
+  LeaseRefs leases;
+  LogDuration grace = {};  // not negative
+};
+
+// Changes nothing, but carries a notice from the node that settles a lease to the node of its
+// holder. Every item is kOk, so it reveals no job.
+struct NotifyHolderCommand {
+  LeaseRefs leases;
+  // Gets EndedLease::Why::kSettledLate for each lease that is not its job's current one. With
+  // none(), the holder of each valid lease gets Why::kLast instead.
+  Holder holder = {};
+};
+
 // Each of them has a row in command_traits.h.
-using CommandBody =
-    std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
-                 ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
-                 KickJobsCommand, PauseQueueCommand, PurgeQueueCommand, PutQueueOptionsCommand,
-                 DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand,
-                 OpenSessionCommand, CloseSessionCommand, PutSettingsCommand,
-                 PutClusterRecordCommand, RaiseLevelCommand, MarkStateCommand,
-                 PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
-                 DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
-                 AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
-                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
-                 CancelChildrenCommand, SendCommand, SettlePendingCommand>;
+using CommandBody = std::variant<
+    EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
+    ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
+    KickJobsCommand, PauseQueueCommand, PurgeQueueCommand, PutQueueOptionsCommand,
+    DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand, OpenSessionCommand,
+    CloseSessionCommand, PutSettingsCommand, PutClusterRecordCommand, RaiseLevelCommand,
+    MarkStateCommand, PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
+    DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
+    AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
+    ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
+    CancelChildrenCommand, SendCommand, SettlePendingCommand, AbandonCommand, NotifyHolderCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

@@ -111,6 +111,8 @@ inline constexpr std::tuple kRows = {
     Row<CancelChildrenCommand>(kNotRouted, kLevelOfWorkflows, kJobs, kCaller, "other"),
     Row<SendCommand>(kByJobOrQueue, kLevelOfWaits, kJobs, kCaller, "other"),
     Row<SettlePendingCommand>(kByLeases, kLevelOfPending, kNoJobs, kCaller, "other"),
+    Row<AbandonCommand>(kByLeases, kLevelOfSlots, kNoJobs, kCaller, "other"),
+    Row<NotifyHolderCommand>(kByLeases, kLevelOfSlots, kNoJobs, kCaller, "other"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");

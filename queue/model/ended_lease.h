@@ -25,7 +25,10 @@ struct EndedLease {
     kPurged,
     kHolderClosed,
     kSettled,
-    kCancelling
+    kCancelling,
+    // These two come from a NotifyHolderCommand, and may be repeated.
+    kLast,        // no end yet: its worker is about to settle it, and wants no job in its place
+    kSettledLate  // it had ended before, and now its worker is done with it too
   } why;
 };
 

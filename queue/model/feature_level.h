@@ -167,6 +167,8 @@ inline constexpr FeatureLevel kLevelOfPending(8);
 inline constexpr FeatureLevel kLevelOfGroupCaps(8);
 // An enqueue can replace a failed job (queue/commands/edit.h).
 inline constexpr FeatureLevel kLevelOfEdits(8);
+// Leases can be abandoned (lost_jobs.h), and a holder can be notified through the log.
+inline constexpr FeatureLevel kLevelOfSlots(9);
 
 }  // namespace holdfast
 

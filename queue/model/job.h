@@ -60,6 +60,10 @@ struct Holder {
   bool hears_all_ends() const { return n >= kHearsAllEnds; }
   void HearAllEnds() { n |= kHearsAllEnds; }
 
+  // The holder that takes over this one's abandoned leases (lost_jobs.h). Nobody listens to it.
+  Holder Abandoned() const { return {node, incarnation, n | kAbandoned}; }
+  bool is_abandoned() const { return (n & kAbandoned) != 0; }
+
   // True if its leases continue when its node is lost.
   bool outlives_node() const { return incarnation >= kNeverLost; }
   // The incarnation of such holders. `start` counts the node's starts.
@@ -67,6 +71,7 @@ struct Holder {
 
  private:
   static constexpr uint64_t kHearsAllEnds = uint64_t{1} << 62;
+  static constexpr uint64_t kAbandoned = uint64_t{1} << 61;
 };
 // A node, and which incarnation of it.
 struct NodeRun {

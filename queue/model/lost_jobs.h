@@ -18,6 +18,11 @@
 // of them. A job is spared in this way at most kSparesMax times. A lease that expires while its
 // worker is connected, or that has no holder, is the job's own failure.
 //
+// A worker that gets its next job without asking may leave before it has seen that job, and the
+// server cannot distinguish this from a crash. Its leases are *abandoned* (AbandonCommand): they
+// continue for a short time, and their expiry counts as a loss. Such a loss buries a job only from
+// the job's kAbandonedLossesMin-th loss on, so that a deployment buries none.
+//
 // Pure.
 
 #ifndef HOLDFAST_QUEUE_MODEL_LOST_JOBS_H_
@@ -45,6 +50,7 @@ inline bool IsLastTry(const RetryPolicy& policy, const Job& job) {
 // is less than one hour. REQUIRES: IsExhausted(policy, job).
 LogDuration DelayApart(const RetryPolicy& policy, const Job& job, uint64_t together);
 
+inline constexpr uint32_t kAbandonedLossesMin = 5;
 inline constexpr uint64_t kSparesMax = 10;
 
 // True if a job whose lease expired in company is not buried. REQUIRES: IsExhausted(policy, job).

@@ -28,6 +28,9 @@ class Notices {
   void NoteSettled(const Job& job) {
     if (job.holder.hears_all_ends()) NoteEnded(job, EndedLease::Why::kSettled);
   }
+  void NoteSettledLate(JobId job, LeaseToken token, const Holder& holder) {
+    ended_leases_.push_back({job, token, holder, EndedLease::Why::kSettledLate});
+  }
   std::vector<EndedLease> TakeEndedLeases() { return std::exchange(ended_leases_, {}); }
   // Leases that have expired since this object was made.
   uint64_t timeouts() const { return timeouts_; }

@@ -156,6 +156,12 @@ std::string Text(const CloseHolderCommand& c) {
   constexpr const char* kEnds[] = {"", " lost", " left"};
   return "close-holder " + HolderText(c.holder) + kEnds[static_cast<int>(c.end)];
 }
+std::string Text(const AbandonCommand& c) {
+  return "abandon" + LeasesText(c.leases) + " grace=" + DurationText(c.grace);
+}
+std::string Text(const NotifyHolderCommand& c) {
+  return "notify" + LeasesText(c.leases) + WordIf(!c.holder.none(), "holder", HolderText(c.holder));
+}
 std::string Text(const NodeLostCommand& c) {
   return "node-lost " + std::to_string(c.node.value()) +
          " incarnation=" + std::to_string(c.incarnation);
@@ -469,6 +475,11 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
     c.priority = words->OptionalNumber("priority");
     c.failure = ReadFailureWords(words);
     return c;
+  }
+  if (verb == "abandon") return AbandonCommand{words->Leases(), words->Duration("grace")};
+  if (verb == "notify") {
+    return NotifyHolderCommand{words->Leases(),
+                               words->ToHolder(words->Named("holder").value_or("none"))};
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};
   for (const auto action :

@@ -247,14 +247,21 @@ void Oracle::Return(Job* job) {
   SpendKey(job);
   const auto lost = lost_holders_.find(job->holder);
   LogDuration delay;
-  if (lost != lost_holders_.end()) {
+  const bool abandoned = job->holder.is_abandoned();
+  if (abandoned || lost != lost_holders_.end()) {
     ++job->losses;
     Record(*job, FailureCause::kWorkerLost);
     const RetryPolicy retry = RetryOf(*job);
     const uint32_t most = retry.max_attempts;
     if (job->last_try && most != 0 && job->failures + job->losses >= most) {
-      if (lost->second == 1) return BuryJob(job, BuriedReason::kAttemptsExhausted);
-      delay = DelayApart(retry, *job, lost->second);
+      const auto left = left_holders_.find(job->holder);
+      const uint64_t together = !abandoned                    ? lost->second
+                                : left == left_holders_.end() ? 1
+                                                              : left->second;
+      if (together == 1 && (!abandoned || job->losses >= 5)) {
+        return BuryJob(job, BuriedReason::kAttemptsExhausted);
+      }
+      if (together != 1) delay = DelayApart(retry, *job, together);
     }
   }
   MakeReadyOrDelayed(job, delay);

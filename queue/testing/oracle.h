@@ -174,6 +174,8 @@ class Oracle {
   Outcome Do(const TouchCommand& command);
   Outcome Do(const BuryCommand& command);
   Outcome Do(const ReturnUndeliveredCommand& command);
+  Outcome Do(const AbandonCommand& command);
+  Outcome Do(const NotifyHolderCommand& command);
   Outcome Do(const KickCommand& command);
   Outcome Do(const KickJobsCommand& command);
   Outcome Do(const PauseQueueCommand& command);

@@ -42,6 +42,10 @@ bool Oracle::ExpireTimed(Job* job) {
   } else if (job->state == JobState::kReserved && job->due <= now_ && awaited_.contains(job->id)) {
     SpendKey(job);
     MakeReadyOrDelayed(job, LogDuration());
+  } else if (job->state == JobState::kReserved && job->due <= now_ && job->holder.is_abandoned()) {
+    Use("abandoned lease expires");
+    EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
+    Return(job);
   } else if (job->state == JobState::kReserved && job->due <= now_) {
     EndLease(*job, Machine::EndedLease::Why::kExpired);
     ++job->timeouts;

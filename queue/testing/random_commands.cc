@@ -104,6 +104,7 @@ class Generator {
     has_pending_ = seed % 32 >= 24;
     if (has_pending_) requests_max_ = 1'000'000;
     has_level8_ = has_level8_ || has_pending_;
+    has_level9_ = seed % 3 != 0;
   }
 
   CommandStream Run(size_t length) {
@@ -127,7 +128,7 @@ class Generator {
       }
       if (i == level7_at) RaiseToLevel7();
       if (i == level7_at + length / 20 && has_level8_) {
-        Emit({{}, RaiseLevelCommand{FeatureLevel(8)}});
+        Emit({{}, RaiseLevelCommand{FeatureLevel(has_level9_ ? 9 : 8)}});
         level8_ = true;
       }
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
@@ -414,6 +415,11 @@ class Generator {
       case Kind::kRelease:
         return Release();
       case Kind::kTouch:
+        if (level8_ && has_level9_ && prng_.Chance(1, 5))
+          return NotifyHolderCommand{DrawLeases(), DrawHolder()};
+        if (level8_ && has_level9_ && expiring_ == Expiring::kPromptly && prng_.Chance(1, 2)) {
+          return AbandonCommand{DrawLeases(), MaybeTicks(20)};
+        }
         return TouchCommand{DrawLeases(), MaybeTicks(100)};
       case Kind::kBury:
         return Bury();
@@ -733,6 +739,7 @@ class Generator {
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;
   bool level7_ = false;
+  bool has_level9_ = false;  // only with has_level8_
   bool has_level8_ = false;
   bool level8_ = false;
   LogDuration linger_;

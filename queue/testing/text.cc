@@ -60,8 +60,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "group_full"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
-const char* const kWhyTexts[] = {"expired",       "deleted", "purged",
-                                 "holder_closed", "settled", "cancelling"};
+const char* const kWhyTexts[] = {"expired", "deleted",    "purged", "holder_closed",
+                                 "settled", "cancelling", "last",   "settled_late"};
 const char* const kTieTexts[] = {"pending", "failed", "named", "stopping"};
 
 void AppendFullJob(std::ostringstream& out, const Job& job) {
@@ -107,6 +107,8 @@ bool ShowsState(const CommandBody& body, const ItemOutcome& item) {
   }
   return !std::holds_alternative<DeleteCommand>(body) &&
          !std::holds_alternative<DeleteJobCommand>(body) &&
+         !std::holds_alternative<AbandonCommand>(body) &&
+         !std::holds_alternative<NotifyHolderCommand>(body) &&
          !std::holds_alternative<DiscardCommand>(body) &&
          !std::holds_alternative<MoveCommand>(body);
 }

@@ -66,12 +66,12 @@ static_assert(static_cast<int>(v1::BURIED_REASON_ATTEMPTS_EXHAUSTED) ==
 static_assert(static_cast<int>(v1::BURIED_REASON_EXPIRED) ==
               static_cast<int>(BuriedReason::kExpired));
 
-namespace {
-
 absl::Status DamagedPayloadError(const Job& job, const absl::Status& why) {
   return absl::DataLossError(
       absl::StrCat("the payload of job ", job.id.value(), " is damaged: ", why.message()));
 }
+
+namespace {
 
 void FillOrigin(const JobOrigin& origin, LogDuration shift, v1::JobOrigin* out) {
   out->set_queue(origin.queue.data(), origin.queue.size());

@@ -62,6 +62,9 @@ void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);
 void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogTime now,
                LogDuration shift, uint32_t shards, v1::Queue* out);
 
+// DATA_LOSS, for a payload that cannot be decoded.
+absl::Status DamagedPayloadError(const Job& job, const absl::Status& why);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_API_MESSAGE_JOB_H_

@@ -18,13 +18,16 @@ static_assert(v1::RESULT_FORMAT_TEXT == static_cast<int>(ResultKind::kText));
 static_assert(v1::RESULT_FORMAT_JSON == static_cast<int>(ResultKind::kJson));
 static_assert(v1::RESULT_FORMAT_LOST == static_cast<int>(ResultKind::kLost));
 
+ResultView ToResultView(std::string_view bytes) {
+  if (bytes.size() <= kResultBytesMax) return {.kind = ResultKind::kBytes, .value = bytes};
+  static_assert(kResultBytesMax == 256 << 10);
+  return {.kind = ResultKind::kLost, .value = "the result is larger than the limit of 256 KiB"};
+}
+
 ResultView ToResultView(const v1::WorkResult& result) {
   const v1::ResultFormat format = result.format();
   if (format == v1::RESULT_FORMAT_NONE) return {};
-  if (result.value().size() > kResultBytesMax) {
-    static_assert(kResultBytesMax == 256 << 10);
-    return {.kind = ResultKind::kLost, .value = "the result is larger than the limit of 256 KiB"};
-  }
+  if (result.value().size() > kResultBytesMax) return ToResultView(result.value());
   const bool is_known = format >= v1::RESULT_FORMAT_BYTES && format <= v1::RESULT_FORMAT_LOST;
   return {.kind = is_known ? static_cast<ResultKind>(format) : ResultKind::kBytes,
           .value = result.value()};

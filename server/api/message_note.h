@@ -17,6 +17,7 @@ namespace holdfast {
 
 // A value above the limit is lost, because a result must never fail the job.
 ResultView ToResultView(const v1::WorkResult& result);
+ResultView ToResultView(std::string_view bytes);
 // Cut to the limit. REQUIRES: `name` is UTF-8.
 std::string_view ToWorkerName(std::string_view name);
 Violation CheckProgress(const v1::JobProgress& progress, ProgressView* out);

@@ -59,6 +59,11 @@ bool WasEndedByGuard(const rpc::Call& call) {
   return state != nullptr && state->was_ended;
 }
 
+bool WasRevoked(const rpc::Call& call) {
+  const GuardedCall* const state = GuardedCall::Of(call);
+  return state != nullptr && state->caller->is_revoked();
+}
+
 grpc::Status CallGuard::OnCall(rpc::Call* call) {
   const std::optional<Failure> failure =
       call->method().audience == rpc::Audience::kNodes ? CheckNode(*call) : CheckClient(call);

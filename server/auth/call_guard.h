@@ -49,6 +49,8 @@ class CallGuard final : public rpc::Guard {
 // Whether the guard has aborted the call, because its credentials lapsed or can no longer be
 // checked. The client is not at fault then. It is true before the observer's OnCancel.
 bool WasEndedByGuard(const rpc::Call& call);
+// Whether the caller's credentials have been revoked. False if they have only expired.
+bool WasRevoked(const rpc::Call& call);
 
 }  // namespace holdfast::auth
 

@@ -502,6 +502,7 @@ enum class LeasesAtClose : uint8_t {
 enum class EndsHeard : uint8_t {
   kUnsettled = 0,  // expired, deleted by id, purged
   kAll = 1,        // also settled, by whomever and at whichever node
+  kSlots = 2,      // also the notices of a NotifyHolderCommand
 };
 
 struct EngineInfo {

@@ -137,6 +137,11 @@ void Stream::AcknowledgeNow() {
   setsockopt(fd_, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
 }
 
+void Stream::LimitUnacknowledged(int milliseconds) {
+  if (closed()) return;
+  setsockopt(fd_, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof(milliseconds));
+}
+
 void Stream::LookForPeer() {
   if (output_.empty()) FreeBuffer(&output_);
   if (tls_ != nullptr && tls_->wire.empty()) FreeBuffer(&tls_->wire);

@@ -89,6 +89,9 @@ class Stream final : private EventLoop::Watcher {
   // RFC 1122 4.2.3.2). Without effect on sockets that are not TCP.
   void AcknowledgeNow();
 
+  // The kernel breaks the connection once bytes have gone unacknowledged, or have waited for a
+  // closed window, for this long. 0: no limit. Without effect on sockets that are not TCP.
+  void LimitUnacknowledged(int milliseconds);
   // Closes the connection if the peer has vanished with data on its way to it. To be called every
   // VanishedPeer::kLookEveryMicros. Also frees an idle output buffer.
   void LookForPeer();

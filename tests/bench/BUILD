@@ -71,6 +71,18 @@ cc_binary(
 )
 
 cc_binary(
+    name = "basic_client",
+    srcs = ["basic_client_main.cc"],
+    deps = [
+        "//base:pure",
+        "//proto/holdfast/basic/v1:basic",
+        "//proto/holdfast/v1",
+        "@absl",
+        "@grpc//:grpc++",
+    ],
+)
+
+cc_binary(
     name = "light_client",
     srcs = ["light_client_main.cc"],
     deps = [

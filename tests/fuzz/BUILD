@@ -49,10 +49,12 @@ holdfast_fuzz_test(
     deps = [
         "//base:pure",
         "//proto:methods",
+        "//proto/holdfast/basic/v1:basic",
         "//proto/holdfast/v1",
         "//server/api",
         "//server/auth",
         "//server/engine",
         "//server/engine/codec",
+        "//server/services/basic",
     ],
 )

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "proto/holdfast/basic/v1/basic.pb.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "proto/methods.h"
 #include "server/api/message_batch.h"
@@ -20,6 +21,7 @@
 #include "server/auth/request_fields.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
+#include "server/services/basic/basic_messages.h"
 
 namespace holdfast {
 namespace {
@@ -54,10 +56,44 @@ void FuzzComplete(const std::string& bytes) {
   CHECK(DecodeCommand(EncodeCommand(command)).ok());
 }
 
+void CheckSettlement(const BasicSettlement& settlement) {
+  const BasicLease& lease = settlement.lease;
+  const NotifyHolderCommand notify = {{lease.ref}, lease.holder};
+  CHECK(DecodeCommand(EncodeCommand({.request = {}, .body = settlement.body})).ok());
+  CHECK(DecodeCommand(EncodeCommand({.request = {}, .body = notify})).ok());
+  const std::string text = BasicLeaseText(lease);
+  BasicLease again;
+  CHECK(ParseBasicLease(text, &again) == nullptr);
+  CHECK(again.holder == lease.holder && again.ref.job == lease.ref.job);
+}
+
+void FuzzBasicApi(const std::string& bytes) {
+  std::optional<EnqueueEncoder> encoder;
+  if (basic::v1::EnqueueRequest request;
+      request.ParseFromString(bytes) && EncodeEnqueue(request, 1024, &encoder) == nullptr) {
+    CHECK(DecodeCommand(std::move(*encoder).Finish()).ok());
+  }
+  BasicSubscription subscription;
+  if (basic::v1::ReserveRequest request;
+      request.ParseFromString(bytes) && ToSubscription(request, &subscription) == nullptr) {
+    CHECK(subscription.slots >= 1 && subscription.slots <= kItemsPerCommandMax);
+  }
+  BasicSettlement settlement;
+  if (basic::v1::DeleteRequest request;
+      request.ParseFromString(bytes) && ToSettlement(request, &settlement) == nullptr) {
+    CheckSettlement(settlement);
+  }
+  if (basic::v1::FailRequest request;
+      request.ParseFromString(bytes) && ToSettlement(request, "peer", &settlement) == nullptr) {
+    CheckSettlement(settlement);
+  }
+}
+
 void FuzzMessages(const std::string& bytes) {
   const google::protobuf::LogSilencer silencer;
   FuzzEnqueue(bytes);
   FuzzComplete(bytes);
+  FuzzBasicApi(bytes);
   methods::ForEachJobRequest([&bytes](auto request) { FuzzCommand(std::move(request), bytes); });
   std::string queue;
   ParseQueuePageToken(bytes, "", &queue);

@@ -73,6 +73,7 @@ void LostWorkers::Lose(uint32_t jobs) {
       LookLater(one);
       FailTogether();
       LetExpire(one->jobs, tries_ % 3 == 0 ? Ending::kTimedOut : Ending::kLeft);
+      LetExpire(one->jobs, Ending::kAbandoned);
     });
   });
 }
@@ -91,8 +92,15 @@ void LostWorkers::LetExpire(uint32_t jobs, Ending ending) {
       Do(std::move(touch), [this, one](const ExecuteResult&) { LookLater(one); });
     };
     if (one->ending == Ending::kTimedOut) return shorten({});
+    if (one->ending == Ending::kAbandoned) return Abandon(one);
     Do(CloseHolderCommand{one->holder, HolderEnd::kLeft}, shorten);
   });
+}
+
+void LostWorkers::Abandon(const TryPtr& one) {
+  const LeaseRefs leases(one->leases.begin(), one->leases.end());
+  Do(AbandonCommand{leases, LogDuration::Millis(1)},
+     [this, one](const ExecuteResult&) { LookLater(one); });
 }
 
 void LostWorkers::LookLater(const TryPtr& one) {
@@ -109,12 +117,13 @@ void LostWorkers::LookLater(const TryPtr& one) {
 }
 
 void LostWorkers::Judge(const Job& job, const TryPtr& one) {
-  if (job.losses != (one->ending == Ending::kLost ? 1 : 0)) {
+  const bool is_abandoned = one->ending == Ending::kAbandoned;
+  if (job.losses != (one->ending == Ending::kLost || is_abandoned ? 1 : 0)) {
     checker_->Fail("losses count", absl::StrCat("job ", job.id.value(), " has ", job.losses,
                                                 " losses after its worker vanished once"));
   }
   const bool buried = job.state == JobState::kBuried;
-  if (buried == (one->jobs == 1 || one->ending == Ending::kTimedOut)) return;
+  if (buried == ((one->jobs == 1 && !is_abandoned) || one->ending == Ending::kTimedOut)) return;
   checker_->Fail(
       "only the guilty are buried",
       absl::StrCat("job ", job.id.value(), buried ? " is" : " is not",

@@ -31,10 +31,11 @@ class LostWorkers {
   // A worker takes `jobs` jobs of a queue that allows one attempt, and vanishes. A job that was
   // alone must be buried, and others must not. The same must hold for a worker whose leases expire
   // after it has left. If they expire while it is connected, all its jobs must be buried.
+  // Abandoned jobs must come back with a loss, even one that was alone.
   void Lose(uint32_t jobs);
 
  private:
-  enum class Ending : uint8_t { kLost, kLeft, kTimedOut };
+  enum class Ending : uint8_t { kLost, kLeft, kTimedOut, kAbandoned };
   struct Try {
     Ending ending = Ending::kLost;
     std::string queue;
@@ -52,6 +53,7 @@ class LostWorkers {
   void Begin(const RetryPolicy& retry, const TryPtr& one, std::function<void()> then);
   void Reserve(const TryPtr& one, std::function<void()> then);
   void LetExpire(uint32_t jobs, Ending ending);
+  void Abandon(const TryPtr& one);
   void LookLater(const TryPtr& one);
   void Judge(const Job& job, const TryPtr& one);
   // Jobs that fail together must not come back together.

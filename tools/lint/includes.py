@@ -19,8 +19,8 @@ LAYERS = {
             "schedule", "security", "support", "cluster", "queues", "work", "jobs", "push",
             "output", "flags"),
     "server": SERVER_LAYERS,
-    "server/services": ("manage", "support", "placement", "backup", "jobs", "metrics", "push",
-                        "schedule", "outbox", "calls", "why"),
+    "server/services": ("manage", "support", "placement", "backup", "basic", "jobs", "metrics",
+                        "push", "schedule", "outbox", "calls", "why"),
     "server/services/manage": ("tasks", "workers", "problems", "inspection"),
 }
 # These may also have C++ files outside of their subfolders.
@@ -32,11 +32,12 @@ _REPLICAS = ["base/", "queue/", "replication/", "server/", "storage/"]
 _ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "server/engine/engine.h",
                  "server/engine/client_totals.h", "server/engine/hand_out.h",
                  "server/engine/warning_log.h",
-                 "server/engine/testing/", "server/net/", "server/services/jobs/",
+                 "server/engine/testing/", "server/net/", "server/services/basic/",
+                 "server/services/jobs/",
                  "server/services/calls/inspector.h", "server/services/calls/unary.h",
                  "server/services/calls/worker_registry.h"]
 _FRONTENDS = ("server/frontend", "server/frontend/iron", "server/frontend/sqs",
-              "server/services/jobs")
+              "server/services/basic", "server/services/jobs")
 
 # Folder -> the prefixes of our own headers that its files may include besides its own. The
 # longest matching folder counts. "base/pure" stands for the headers of //base:pure.
@@ -78,6 +79,7 @@ _ARROWS = {
     "server/net/http2": _CALLS,
     "server/net/http_client": ["base/", "replication/transport/name_resolver.h", "server/"],
     "server/services": [*_CALLS, *_REPLICAS],
+    "server/services/basic": _ABOVE_ENGINE,
     # A queue's deletion names its subscribers.
     "server/services/jobs": [*_ABOVE_ENGINE, "server/engine/codec/push_codec.h",
                              "server/services/push/subscriber_label.h"],

@@ -34,7 +34,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kSettlePending));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kNotifyHolder));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -309,6 +309,22 @@ void PutBody(std::string* out, const SettlePendingCommand& body) {
 }
 bool ReadBody(ByteReader* in, SettlePendingCommand* body) {
   return ReadEnum(in, PendingAction::kCancel, &body->action) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const AbandonCommand& body) {
+  Put(out, body.grace);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, AbandonCommand* body) {
+  return Read(in, &body->grace) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const NotifyHolderCommand& body) {
+  Put(out, body.holder);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, NotifyHolderCommand* body) {
+  return Read(in, &body->holder) && ReadLeases(in, &body->leases);
 }
 
 void PutBody(std::string* out, const KickCommand& body) {

@@ -74,6 +74,8 @@ enum class CommandKind : uint8_t {
   kCancelChildren = 41,
   kSend = 42,
   kSettlePending = 43,
+  kAbandon = 44,
+  kNotifyHolder = 45,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.

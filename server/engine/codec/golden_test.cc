@@ -665,14 +665,24 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
   return lines;
 }
 
+Lines SlotCommands() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(2)}};
+  const Holder holder = {NodeId(1), 17, 400};
+  return {
+      {"command.abandon", EncodeCommand({{}, AbandonCommand{leases, LogDuration::Seconds(30)}})},
+      {"command.notify_last", EncodeCommand({{}, NotifyHolderCommand{leases}})},
+      {"command.notify_late", EncodeCommand({{}, NotifyHolderCommand{leases, holder}})}};
+}
+
 // What is written at each level is in that level's file, and nothing else is. The file of a
 // released level never changes: a new line of level 1 means that a new command or field is not
 // gated (queue/model/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
-                          &Level6, &GroupCommands, &HistoryLines, &SeriesLines,
-                          &RevisionAndLateCommands, &GoldenLevel7Commands, &GoldenLevel8Commands}) {
+  for (Lines (*part)() :
+       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6,
+        &GroupCommands, &HistoryLines, &SeriesLines, &RevisionAndLateCommands,
+        &GoldenLevel7Commands, &GoldenLevel8Commands, &SlotCommands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);

@@ -6,6 +6,7 @@ namespace holdfast {
 
 Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) {
   auto listener = std::make_shared<Listener>();
+  listener->hears_slots = heard == EndsHeard::kSlots;
   {
     absl::MutexLock lock(&listener->mutex);
     listener->ended = std::move(ended);
@@ -14,7 +15,7 @@ Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard 
   const uint64_t incarnation =
       leases == LeasesAtClose::kExpire ? outliving_ : incarnation_.load(std::memory_order_relaxed);
   Holder holder = {.node = node_, .incarnation = incarnation, .n = ++last_};
-  if (heard == EndsHeard::kAll) holder.HearAllEnds();
+  if (heard != EndsHeard::kUnsettled) holder.HearAllEnds();
   listeners_.emplace(holder.n, std::move(listener));
   return holder;
 }
@@ -59,8 +60,8 @@ bool HolderRegistry::HasOpenHolders() {
 }
 
 bool HolderRegistry::IsRepeat(const EndedLease& lease) {
-  // It is harmless twice, and must not hide the end that follows it.
-  if (lease.why == EndedLease::Why::kCancelling) return false;
+  // These are harmless twice, and come in addition to the lease's end.
+  if (lease.why >= EndedLease::Why::kCancelling) return false;
   const std::pair<JobId, LeaseToken> end(lease.job, lease.token);
   if (older_ends_.contains(end) || !recent_ends_.insert(end).second) return true;
   if (recent_ends_.size() == kEndsRemembered) older_ends_ = std::exchange(recent_ends_, {});
@@ -74,6 +75,8 @@ void HolderRegistry::Notify(const EndedLease& lease) {
     absl::MutexLock lock(&mutex_);
     const auto it = listeners_.find(lease.holder.n);
     if (it == listeners_.end()) return;
+    // A client chooses the holder of these notices, so others must not take them for an end.
+    if (lease.why >= EndedLease::Why::kLast && !it->second->hears_slots) return;
     if (expects_repeats_.load(std::memory_order_relaxed) && IsRepeat(lease)) return;
     listener = it->second;
   }

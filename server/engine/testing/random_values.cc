@@ -485,6 +485,8 @@ CommandBody RandomValues::RowCommand(size_t kind) {
                               static_cast<uint8_t>(prng_.Below(16)), Overrides(), Number()};
   }
   if (kind == 42) return SettlePendingCommand{Leases(), static_cast<PendingAction>(prng_.Below(3))};
+  if (kind == 43) return AbandonCommand{Leases(), Duration()};
+  if (kind == 44) return NotifyHolderCommand{Leases(), AnyHolder()};
   if (kind > 28) return OutboxCommand(kind);
   if (kind == 25) {
     PutCatalogCommand put;

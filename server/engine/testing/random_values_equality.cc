@@ -127,6 +127,12 @@ bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand&
 bool SameBody(const SettlePendingCommand& a, const SettlePendingCommand& b) {
   return SameLists(a.leases, b.leases) && a.action == b.action;
 }
+bool SameBody(const AbandonCommand& a, const AbandonCommand& b) {
+  return SameLists(a.leases, b.leases) && a.grace == b.grace;
+}
+bool SameBody(const NotifyHolderCommand& a, const NotifyHolderCommand& b) {
+  return SameLists(a.leases, b.leases) && a.holder == b.holder;
+}
 bool SameBody(const KickCommand& a, const KickCommand& b) {
   return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&
          a.takes_sleepers == b.takes_sleepers;

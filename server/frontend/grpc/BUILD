@@ -26,6 +26,7 @@ holdfast_package(
         "//server/engine/codec",
         "//server/net",
         "//server/net/http2",
+        "//server/services/basic",
         "//server/services/jobs",
         "@absl",
         "@grpc//:grpc++",

@@ -57,16 +57,20 @@ GrpcServer::GrpcServer(const GrpcServerOptions& options, Engine* engine)
       engine_(engine),
       gate_(options_.message_bytes_max),
       table_(TableOptions(options_, &gate_)),
-      service_({.engine = engine,
-                .calls = &calls_,
-                .gate = &gate_,
-                .body_bytes_max = options.body_bytes_max,
-                .workers = options.workers,
-                .inspector = options.inspector,
-                .level = options_.level.get()}),
+      environment_({.engine = engine,
+                    .calls = &calls_,
+                    .gate = &gate_,
+                    .body_bytes_max = options.body_bytes_max,
+                    .workers = options.workers,
+                    .inspector = options.inspector,
+                    .level = options_.level.get()}),
+      service_(environment_),
+      basic_(&environment_),
       admin_([this] { return Info(); }, engine) {
   service_.ReuseResponses();
   table_.Add(&service_);
+  basic_.ReuseResponses();
+  table_.Add(&basic_);
   table_.Add(&admin_);
   for (const rpc::Service* const service : options_.services) table_.Add(service);
   table_.Add(&health_);

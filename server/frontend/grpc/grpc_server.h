@@ -1,5 +1,5 @@
-// The gRPC frontend of a node: the services holdfast.v1.Holdfast and Admin, grpc.health.v1 and
-// server reflection, on one listening address.
+// The gRPC frontend of a node: the services holdfast.v1.Holdfast and Admin, the basic API,
+// grpc.health.v1 and server reflection, on one listening address.
 //
 // An orderly stop has these steps, each of which includes those before it:
 //
@@ -32,6 +32,7 @@
 #include "server/net/http2/grpc_listener.h"
 #include "server/net/http2/http2_server.h"
 #include "server/net/tls.h"
+#include "server/services/basic/basic_service.h"
 #include "server/services/jobs/admin_service.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/leader_hints.h"
@@ -115,7 +116,9 @@ class GrpcServer {
   const RequestGate gate_;
   rpc::MethodTable table_;
   CallRegistry calls_;
+  const CallEnvironment environment_;
   HoldfastService service_;
+  BasicService basic_;
   AdminService admin_;
   rpc::HealthService health_{&table_};
   rpc::ReflectionService reflection_{&table_, "v1"};

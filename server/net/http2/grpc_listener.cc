@@ -15,9 +15,6 @@
 namespace holdfast {
 namespace {
 
-// How long bytes may go without acknowledgement.
-constexpr int kUnacknowledgedMs = 10'000;
-
 int PortOf(const std::string& address) {
   return std::atoi(address.c_str() + address.rfind(':') + 1);
 }
@@ -71,7 +68,6 @@ void GrpcListener::Accept(int fd) {
     close(fd);
     return;
   }
-  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof(kUnacknowledgedMs));
   if (server_->Take(fd, connections_, Http2Server::Room::kWithinLimit)) return;
   if (const uint64_t events = overflows_.Count(); events > 0) {
     spdlog::warn(

@@ -69,6 +69,7 @@ void Http2Call::Start(std::shared_ptr<Http2Call> self) {
   if (*headers_.timeout_micros() == 0) return Expire();
   const int64_t now_micros = driver_.loop()->MonotonicMicros();
   deadline_micros_ = now_micros + *headers_.timeout_micros();
+  driver_.set_deadline_micros(deadline_micros_);
   WatchDeadline(now_micros);
 }
 

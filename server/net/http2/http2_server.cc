@@ -18,6 +18,8 @@ namespace {
 // Ticks without input. Counting ticks spares the clients of a node that was paused.
 constexpr int kHttp2PingAfterTicks = 30;
 constexpr int kHttp2CloseAfterTicks = 40;
+// How long bytes may go without acknowledgement.
+constexpr int kHttp2UnacknowledgedMs = 10'000;
 constexpr int kHttp2TicksPerLook = VanishedPeer::kLookEveryMicros / Http2Session::kTickMicros;
 
 }  // namespace
@@ -48,6 +50,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
     home_->connections.insert(shared_from_this());
     home_->sweeper->Start();
     stream_.Start();
+    stream_.LimitUnacknowledged(kHttp2UnacknowledgedMs);
     if (room_ == Room::kWithinLimit) return;
     home_->loop->RunAt(home_->loop->MonotonicMicros() + kBeyondLimitAgeMs * 1000,
                        [weak = weak_from_this()] {
@@ -58,6 +61,14 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   void Tick() {
     if (++silent_ticks_ > kHttp2CloseAfterTicks) return Close();
     if (session_ == nullptr) return;
+    const bool is_busy = session_->parts().connection->busy_calls > 0;
+    // A busy client may leave its receive window closed, which the kernel's limit counts too.
+    if (std::exchange(is_busy_, is_busy) != is_busy) {
+      stream_.LimitUnacknowledged(is_busy ? 0 : kHttp2UnacknowledgedMs);
+    }
+    if (is_busy && silent_ticks_ >= kHttp2PingAfterTicks) {
+      silent_ticks_ = kHttp2PingAfterTicks - kHttp2TicksPerLook;
+    }
     if (silent_ticks_ == kHttp2PingAfterTicks) session_->Ping();
     session_->Tick();
     if (silent_ticks_ % kHttp2TicksPerLook == 0) stream_.LookForPeer();
@@ -136,6 +147,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   const Room room_;
   int silent_ticks_ = 0;
   bool awaits_turn_ = false;
+  bool is_busy_ = false;  // at the last tick
   Stream stream_;
   std::shared_ptr<Http2Session> session_;
 };

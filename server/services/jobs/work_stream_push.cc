@@ -34,6 +34,8 @@ v1::CancelReason ReasonOf(EndedLease::Why why) {
     case Why::kHolderClosed:
       return v1::CANCEL_REASON_HOLDER_CLOSED;
     case Why::kSettled:
+    case Why::kLast:
+    case Why::kSettledLate:
       break;
   }
   return v1::CANCEL_REASON_UNSPECIFIED;

@@ -149,6 +149,9 @@ def follow(folder: pathlib.Path, binary: pathlib.Path) -> None:
         second = stack.enter_context(Terminal(clone, environment | offline_pip(folder / "pypi")))
         expect("<title>Holdfast", second.run("curl -sS http://127.0.0.1:7480"))
         follow_first_job(second, readme)
+        # tests/docs/basic_api runs these, because they need downloads.
+        for language in ("sh", "sh", "python"):
+            readme.next(language)
         follow_python_client(second, readme)
         follow_concepts(second)
         kill_a_node(second, nodes[0])

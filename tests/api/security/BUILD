@@ -15,6 +15,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//docs:identity-providers.md",
         "//proto/holdfast/auth/v1:auth_descriptor_set.pb",
         "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
+        "//proto/holdfast/basic/v1:basic_descriptor_set.pb",
         "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
         "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
         "//proto/holdfast/placement/v1:placement_descriptor_set.pb",
@@ -26,6 +27,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [
+    "basic_test",
     "children_test",
     "discovery_test",
     "edits_test",

@@ -118,6 +118,8 @@ class Matrix(InFolder):
         if name.endswith("TransitJobs"):
             pair = {"source_queue": "mail", "target_queue": "mail"}
             return pair | {"all": True} if "all" in fields else pair
+        if name in ("JobQueue/Delete", "JobQueue/Fail"):
+            return {"lease": "{job_id}:{token}:1:1:1:mail".format(**node.add_lease("mail"))}
         if name in LEASE_REQUESTS:
             return {"lease": node.add_lease("mail"), **LEASE_REQUESTS[name]}
         if name == "Holdfast/SettlePending":
@@ -146,7 +148,10 @@ class Matrix(InFolder):
 
     def over_grpc(self, name: str, caller: str, request: Any) -> str:
         try:
-            responses = list(self.clients[caller].start(name, iter([request])))
+            call = self.clients[caller].start(name, iter([request]))
+            # This call never ends by itself.
+            responses = [next(call)] if name == "JobQueue/Reserve" else list(call)
+            call.cancel()
         except grpc.RpcError as error:
             if error.code() == grpc.StatusCode.UNAVAILABLE:
                 return "tls"
@@ -200,7 +205,8 @@ class Matrix(InFolder):
         for name, (_, is_stream) in sorted(METHODS.items()):
             prepare = functools.partial(self.prepare, name)
             row = self.row(self.over_grpc, name, prepare)
-            has_json = not is_stream and not name.startswith((*NODE_SERVICES, "Backup/"))
+            has_json = not is_stream and not name.startswith(
+                (*NODE_SERVICES, "Backup/", "JobQueue/"))
             if has_json:
                 self.assertEqual(self.row(self.over_http, f"/v1/{name}", prepare), row, name)
             # A method without a rule is refused even to an admin.

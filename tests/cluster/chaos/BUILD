@@ -20,6 +20,7 @@ holdfast_package(
         "//base/testing",
         "//client",
         "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/basic/v1:basic",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/placement/v1:placement",
         "//proto/holdfast/push/v1:push",

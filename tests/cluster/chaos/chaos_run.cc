@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
+#include "tests/cluster/chaos/basic_load.h"
 #include "tests/cluster/chaos/clients.h"
 #include "tests/cluster/chaos/clock_steps.h"
 #include "tests/cluster/chaos/cluster.h"
@@ -113,6 +114,7 @@ class Life {
         .one_attempt = options_.one_attempt,
         .clocks_step = std::any_of(faults_.begin(), faults_.end(), steps_clock)});
     RETURN_IF_ERROR(features_->Start());
+    RETURN_IF_ERROR(StartBasicWorkers());
     // The other loads fail jobs and let leases expire.
     if (options_.one_attempt) return absl::OkStatus();
     RETURN_IF_ERROR(StartGroups());
@@ -121,6 +123,14 @@ class Life {
     RETURN_IF_ERROR(StartSqs());
     RETURN_IF_ERROR(StartWorkflows());
     return StartTravels();
+  }
+
+  absl::Status StartBasicWorkers() {
+    basic_ = std::make_unique<BasicLoad>(cluster_->Addresses(), options_.one_attempt);
+    absl::Status status = basic_->Start();
+    if (!absl::IsFailedPrecondition(status)) return status;
+    std::cout << "SKIPPED: basic workers: " << status.message() << std::endl;
+    return absl::OkStatus();
   }
 
   absl::Status StartGroups() {
@@ -207,6 +217,8 @@ class Life {
     auto through_sqs = std::async(std::launch::async, [this] {
       return sqs_ == nullptr ? SqsLoad::Result() : sqs_->Finish();
     });
+    // First, because a gentle run then looks for jobs that are still reserved.
+    add(basic_->Finish());
     ASSIGN_OR_RETURN(const FeatureLoad::Result result, features_->Finish());
     add(result);
     if (groups_ != nullptr) add(groups_->Finish());
@@ -380,6 +392,7 @@ class Life {
   SharedState shared_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<FeatureLoad> features_;    // nullptr in a control run
+  std::unique_ptr<BasicLoad> basic_;         // the same
   std::unique_ptr<GroupLoad> groups_;        // also in a gentle run, and without groups
   std::unique_ptr<TravelLoad> travels_;      // the same, if it has no outbox
   std::unique_ptr<ResultLoad> results_;      // the same, if it keeps no records

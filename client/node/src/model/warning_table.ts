@@ -271,6 +271,13 @@ export const WARNING_KINDS = {
       "lack IronMQ's headers and the messages' push_headers. Name all subscribers in " +
       "one call, or run holdfast queue set with --push-ironmq.",
   },
+  settled_late: {
+    fromServer: true,
+    rejectable: false,
+    text: "A worker of the basic API settled a job after its lease had ended, so the job " +
+      "could have run twice. Keep the Reserve call open until its jobs are settled, and" +
+      " check that no proxy cuts it. If the job needs more time, raise max_run_seconds.",
+  },
   worker_on_topic: {
     fromServer: true,
     rejectable: true,

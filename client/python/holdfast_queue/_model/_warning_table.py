@@ -197,6 +197,11 @@ WARNING_KINDS = {
         "The queue has subscribers that were set through another protocol, so its pushes "
         "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
         "one call, or run holdfast queue set with --push-ironmq."),
+    "settled_late": WarningKind(
+        True, False,
+        "A worker of the basic API settled a job after its lease had ended, so the job "
+        "could have run twice. Keep the Reserve call open until its jobs are settled, and"
+        " check that no proxy cuts it. If the job needs more time, raise max_run_seconds."),
     "worker_on_topic": WarningKind(
         True, True,
         "The queue pushes its jobs, and a job that this worker takes reaches no "

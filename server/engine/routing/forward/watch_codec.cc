@@ -68,7 +68,7 @@ bool ReadLeaseNotice(ByteReader* in, LeaseNotice* notice) {
     lease.holder.node = notice->node;
     if (!field_codec::ReadEach(in, &lease.job, &lease.token, &lease.holder.incarnation,
                                &lease.holder.n) ||
-        !field_codec::ReadEnum(in, EndedLease::Why::kCancelling, &lease.why)) {
+        !field_codec::ReadEnum(in, EndedLease::Why::kSettledLate, &lease.why)) {
       return false;
     }
   }

@@ -149,6 +149,10 @@ enum WarningKind {
       "The queue has subscribers that were set through another protocol, so its pushes "
           + "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
           + "one call, or run holdfast queue set with --push-ironmq."),
+  SETTLED_LATE("settled_late", true, false,
+      "A worker of the basic API settled a job after its lease had ended, so the job "
+          + "could have run twice. Keep the Reserve call open until its jobs are settled, and"
+          + " check that no proxy cuts it. If the job needs more time, raise max_run_seconds."),
   WORKER_ON_TOPIC("worker_on_topic", true, true,
       "The queue pushes its jobs, and a job that this worker takes reaches no "
           + "subscriber. Subscribe another queue to this one, and run the worker there."),

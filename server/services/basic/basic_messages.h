@@ -1,0 +1,62 @@
+// The basic API's requests to commands, and hand-outs to its jobs.
+//
+// Thread-safety: functions without state. Ownership: commands point into their requests.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BASIC_BASIC_MESSAGES_H_
+#define HOLDFAST_SERVER_SERVICES_BASIC_BASIC_MESSAGES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "proto/holdfast/basic/v1/basic.pb.h"
+#include "queue/model/command.h"
+#include "server/api/failure.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/payload_ref.h"
+
+namespace holdfast {
+
+// All that any node needs to settle a job. Its text is JOB:TOKEN:NODE:START:CALL:QUEUE.
+struct BasicLease {
+  LeaseRef ref = {};
+  Holder holder = {};  // of the Reserve call: it outlives its node, and hears all ends
+  // Only for errors and the log. A client can forge it, so the caller's scope still applies.
+  std::string_view queue = {};
+};
+std::string BasicLeaseText(const BasicLease& lease);
+// `out` points into `text`.
+Violation ParseBasicLease(std::string_view text, BasicLease* out);
+
+// A Delete or a Fail.
+struct BasicSettlement {
+  BasicLease lease = {};
+  CommandBody body = {};  // a delete, a release or a bury, for a valid lease
+  bool is_last = false;
+};
+Violation ToSettlement(const basic::v1::DeleteRequest& request, BasicSettlement* out);
+// `worker`: its name in the job's failure record.
+Violation ToSettlement(const basic::v1::FailRequest& request, std::string_view worker,
+                       BasicSettlement* out);
+
+struct BasicSubscription {
+  std::vector<std::string> queues = {};
+  uint32_t slots = 1;
+  absl::Duration run_max = {};  // 0: the default
+};
+Violation ToSubscription(const basic::v1::ReserveRequest& request, BasicSubscription* out);
+
+Violation EncodeEnqueue(const basic::v1::EnqueueRequest& request, size_t body_bytes_max,
+                        std::optional<EnqueueEncoder>* out);
+
+// DATA_LOSS if the payload is damaged.
+absl::Status FillBasicJob(const Grant& grant, const PayloadRef& payload, basic::v1::Job* out);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BASIC_BASIC_MESSAGES_H_

@@ -1,0 +1,127 @@
+#include "server/services/basic/settle_call.h"
+
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
+#include "server/auth/caller.h"
+#include "server/engine/warning_log.h"
+#include "server/services/calls/unary.h"
+
+namespace holdfast {
+namespace {
+
+// The full API has FAILED_PRECONDITION for this reason, which callers take for their own bug.
+constexpr Answer kSettledTooLate = {absl::StatusCode::kAborted, "LEASE_INVALID", "-", 409, ""};
+
+// How the job's current attempt has ended. nullopt: it left no failure record.
+std::optional<FailureCause> EndOfAttempt(const JobView& view) {
+  if (view.failures.empty() || view.failures.back().attempt != view.job.attempts) {
+    return std::nullopt;
+  }
+  return view.failures.back().cause;
+}
+
+std::string ObstacleOfLateSettlement(const Job& job, LeaseToken token) {
+  if (job.state == JobState::kBuried) {
+    return absl::StrCat("it is buried. See holdfast why ", job.id.value());
+  }
+  if (job.token != token) return "it was handed out again, so its work may be done twice";
+  return "it has been taken up again, so its work may be done twice";
+}
+
+}  // namespace
+
+void SettleCall::Start(Engine* engine, rpc::Call* call, BasicSettlement settlement) {
+  // The caller's scope would make the job look gone, and the call would succeed.
+  if (const auto refusal =
+          auth::CallerOf(call).Check(auth::Permission::kWork, settlement.lease.queue)) {
+    return call->Finish(refusal->ToGrpc());
+  }
+  auto* const self =
+      new SettleCall(auth::EngineOf(call, engine).get(), call, std::move(settlement));
+  if (!self->settlement_.is_last) return self->Settle();
+  self->Execute(NotifyHolderCommand{.leases = {self->settlement_.lease.ref}}, &SettleCall::Settle);
+}
+
+void SettleCall::Execute(const CommandBody& body, Step next) {
+  const auto done = [this, next](const ExecuteResult& result) {
+    std::optional<Failure> failure = WholeFailure(result, 1);
+    if (!failure.has_value()) return (this->*next)(result.outcome.items.front().code);
+    failure_ = std::move(failure);
+    Finish();
+  };
+  engine_->Execute({.request = {}, .body = body}, done, ClientOf(call_));
+}
+
+void SettleCall::Settle(OutcomeCode) { Execute(settlement_.body, &SettleCall::Settled); }
+
+void SettleCall::Settled(OutcomeCode code) {
+  if (code == OutcomeCode::kOk) return Finish();
+  if (code != OutcomeCode::kLeaseInvalid) return FreeSlot();
+  engine_->Ask(JobQuery{.job = settlement_.lease.ref.job, .failures_max = 1, .with_payload = false},
+               [this](const JobResult& found) { SettleLate(found); });
+}
+
+void SettleCall::SettleLate(const JobResult& found) {
+  if (!found.status.ok()) {
+    failure_ = FailureOf(found.status);
+    return Finish();
+  }
+  if (found.jobs.empty()) return FreeSlot();
+  const LeaseRef& lease = settlement_.lease.ref;
+  const JobView& view = found.jobs.front();
+  const bool is_latest = view.job.token == lease.token;
+  const std::optional<FailureCause> end = is_latest ? EndOfAttempt(view) : std::nullopt;
+  // A job can still be reserved for a moment after its lease has ended.
+  has_expired_ = !is_latest || view.job.state == JobState::kReserved ||
+                 end == FailureCause::kLeaseExpired || end == FailureCause::kWorkerLost;
+  obstacle_ = ObstacleOfLateSettlement(view.job, lease.token);
+  if (auto* const deletion = std::get_if<DeleteCommand>(&settlement_.body)) {
+    deletion->rule = LeaseRule::kLatest;
+    return Execute(*deletion, &SettleCall::SettledLate);
+  }
+  auto* const release = std::get_if<ReleaseCommand>(&settlement_.body);
+  const bool has_failed = end == FailureCause::kFailed || end == FailureCause::kBuried;
+  const bool is_repeat = has_failed && (release != nullptr || view.job.state == JobState::kBuried);
+  if (is_repeat) return FreeSlot();
+  if (release != nullptr) {
+    release->rule = LeaseRule::kLatest;
+    return Execute(*release, &SettleCall::SettledLate);
+  }
+  // A bury takes no late lease.
+  Execute(TouchCommand{.leases = {lease}, .lease = {}, .rule = LeaseRule::kLatest},
+          &SettleCall::Resumed);
+}
+
+void SettleCall::Resumed(OutcomeCode code) {
+  if (code == OutcomeCode::kOk) return Execute(settlement_.body, &SettleCall::SettledLate);
+  if (code == OutcomeCode::kReservedCap) {
+    obstacle_ = "its queue or group is at its limit of reserved jobs, so it will run again";
+  }
+  SettledLate(code);
+}
+
+void SettleCall::SettledLate(OutcomeCode code) {
+  if (has_expired_) NoteWarning(kWarnSettledLate, settlement_.lease.queue);
+  if (code != OutcomeCode::kOk && code != OutcomeCode::kJobNotFound) {
+    failure_ = {.answer = &kSettledTooLate,
+                .message = absl::StrCat("This call came too late to count. The lease of job ",
+                                        settlement_.lease.ref.job.value(), " has ended, and ",
+                                        obstacle_, ".")};
+  }
+  FreeSlot();
+}
+
+void SettleCall::FreeSlot() {
+  if (settlement_.is_last) return Finish();
+  const BasicLease& lease = settlement_.lease;
+  Execute(NotifyHolderCommand{.leases = {lease.ref}, .holder = lease.holder}, &SettleCall::Finish);
+}
+
+void SettleCall::Finish(OutcomeCode) {
+  call_->Finish(failure_.has_value() ? failure_->ToGrpc() : grpc::Status::OK);
+  delete this;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,189 @@
+"""What each call of the basic API does, on one node."""
+
+import pathlib
+import time
+import unittest
+
+from google.protobuf import descriptor_pb2
+
+from tests.api.basic.basic_node import SERVICE, BasicNode, message_type
+from tests.harness import overlap
+from tests.harness.wait import PATIENCE_S, wait_until
+
+MIB = 1 << 20
+
+
+class Calls(unittest.TestCase):
+    def setUp(self) -> None:
+        self.node = BasicNode(self).wait_ready()
+
+    def test_a_job_arrives_whole_and_leaves_its_result(self) -> None:
+        node = self.node
+        node.text("queue set q --keep-finished 1h")
+        later = node.add(b"later")
+        urgent = node.add(b"\xff\x00", attributes={"to": "Zoë"}, priority=0, group="tenant")
+        worker = node.worker()
+        job = worker.take()
+        self.assertEqual((job.id, job.queue, job.body, dict(job.attributes), job.attempt),
+                         (urgent, "q", b"\xff\x00", {"to": "Zoë"}, 1))
+        self.assertEqual(node.job(urgent)["group"], "tenant")
+        node.assert_gets_nothing(worker, later)
+        for _ in range(2):
+            node.basic("Delete", lease=job.lease, result=b"sent")
+        self.assertEqual(node.text(f"jobs wait {urgent}").strip(), "sent")
+        self.assertEqual(worker.take().id, later)
+
+    def test_other_protocols_share_the_jobs(self) -> None:
+        node = self.node
+        node.text("enqueue q hello")
+        self.assertEqual(node.worker().take().body, b"hello")
+        job_id = node.add(b"hi", queue="other", attributes={"a": "b"})
+        (job,) = node.reserve("other")
+        self.assertEqual((job["id"], job["body"], job["attributes"]), (job_id, "aGk=", {"a": "b"}))
+
+    def test_a_dedup_key_outlasts_its_job_whatever_the_queues_window(self) -> None:
+        node = self.node
+        node.text("queue set q --dedup-window 1ms")
+        first = node.basic("Enqueue", queue="q", dedup_key="k")
+        node.basic("Delete", lease=node.worker().take().lease)
+        again = node.basic("Enqueue", queue="q", dedup_key="k")
+        self.assertEqual((first.duplicate, again.duplicate, again.id), (False, True, first.id))
+        self.assertEqual(node.jobs_left(), 0)
+
+    def test_every_failure_is_a_status(self) -> None:
+        node = self.node
+        node.text("queue set full --max-jobs 1 --ttl 1m")
+        node.add(queue="full")
+        job_id = node.add()
+        lease = node.worker().take().lease
+        for name, fields, expected in [
+            ("Enqueue", {}, "INVALID_ARGUMENT: queue"),
+            ("Enqueue", {"queue": "a b"}, "INVALID_ARGUMENT: queue"),
+            ("Enqueue", {"queue": "q", "body": b"x" * (MIB + 1)}, "INVALID_ARGUMENT: body"),
+            ("Enqueue", {"queue": "q", "dedup_key": "k" * 256}, "INVALID_ARGUMENT: dedup_key"),
+            ("Enqueue", {"queue": "q", "group": "a\n"}, "INVALID_ARGUMENT: group"),
+            ("Enqueue", {"queue": "q", "attributes": {"": "v"}}, "INVALID_ARGUMENT: attributes"),
+            ("Enqueue", {"queue": "q", "delay_seconds": 2**32 - 1}, "INVALID_ARGUMENT: delay_sec"),
+            ("Enqueue", {"queue": "full", "delay_seconds": 60}, "INVALID_ARGUMENT: delay_seconds"),
+            ("Enqueue", {"queue": "full"}, "RESOURCE_EXHAUSTED: "),
+            ("Reserve", {"queues": []}, "INVALID_ARGUMENT: queues"),
+            ("Reserve", {"slots": 1001}, "INVALID_ARGUMENT: slots"),
+            ("Reserve", {"max_run_seconds": 30 * 86400 + 1}, "INVALID_ARGUMENT: max_run_seconds"),
+            ("Delete", {}, "INVALID_ARGUMENT: lease: is required"),
+            ("Delete", {"lease": job_id}, "INVALID_ARGUMENT: lease: did not come from Reserve"),
+            ("Fail", {"lease": lease + " "}, "INVALID_ARGUMENT: lease"),
+            ("Fail", {"lease": lease, "permanent": True, "no_fault": True}, "INVALID_ARGUMENT: no_"),
+        ]:
+            with self.subTest(expected):
+                self.assertRegex(node.refusal(name, **fields), f"^{expected}")
+        self.assertEqual((node.jobs_left(), node.state(job_id)), (1, "reserved"))
+
+    def test_a_failing_job_ends_buried_and_blocks_no_other(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 2 --backoff-min 1h --backoff-max 1h")
+        bad, good = node.add(), node.add()
+        worker = node.worker()
+        first = worker.take()
+        for _ in range(2):
+            node.basic("Fail", lease=first.lease, error="é" * 20_000)
+        failed = node.job(bad)
+        (record,) = failed["failure_records"]
+        self.assertEqual((failed["state"], failed["failures"]), ("JOB_STATE_DELAYED", 1))
+        self.assertEqual((record["message"], record["stack"]), ("é" * 512, "é" * 4096))
+        other = worker.take()
+        self.assertEqual(other.id, good)
+        node.basic("Delete", lease=other.lease)
+        node.call("KickJobs", job_ids=[bad])
+        second = worker.take()
+        self.assertEqual((second.id, second.attempt), (bad, 2))
+        for _ in range(2):
+            node.basic("Fail", lease=second.lease, delay_seconds=0)
+        self.assertEqual(node.state(bad), "buried")
+        self.assertRegex(node.refusal("Delete", lease=second.lease), "^ABORTED: .* it is buried")
+
+    def test_a_permanent_failure_buries_at_once(self) -> None:
+        node = self.node
+        job_id = node.add()
+        lease = node.worker().take().lease
+        for _ in range(2):
+            node.basic("Fail", lease=lease, permanent=True)
+        self.assertEqual(node.state(job_id), "buried")
+
+    def test_a_job_without_fault_lets_others_pass_and_keeps_its_attempts(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 1")
+        first, second = node.add(), node.add()
+        worker = node.worker()
+        node.basic("Fail", lease=worker.take().lease, no_fault=True, delay_seconds=600)
+        self.assertEqual((node.state(first), node.job(first).get("failures", 0)), ("delayed", 0))
+        lease, began = worker.take().lease, time.monotonic()
+        node.basic("Fail", lease=lease, no_fault=True)
+        self.assertEqual(worker.take().id, second)
+        self.assertGreater(time.monotonic() - began, 0.9)
+
+    def test_last_closes_only_its_own_slot(self) -> None:
+        node = self.node
+        ids = [node.add() for _ in range(4)]
+        worker = node.worker(slots=2)
+        first, second = worker.take(), worker.take()
+        node.basic("Delete", lease=first.lease, last=True)
+        node.assert_gets_nothing(worker, ids[2])
+        node.basic("Delete", lease=second.lease)
+        node.basic("Fail", lease=worker.take().lease, last=True, delay_seconds=600)
+        node.assert_gets_nothing(worker, ids[3])
+
+    def test_a_cancel_or_a_purge_frees_no_slot(self) -> None:
+        node = self.node
+        worker = node.worker()
+        node.add()
+        for mode, removal in [("now", "cancel"), ("now", "purge"), ("wait", "cancel")]:
+            node.text(f"queue set q --cancel {mode}")
+            job = worker.take()
+            waiting = node.add()
+            if removal == "purge":
+                node.call("PurgeQueue", queue="q", states=["JOB_STATE_RESERVED"])
+            else:
+                node.call("DeleteJobs", job_ids=[job.id], cancel_reserved=True)
+            node.assert_gets_nothing(worker, waiting)
+            if mode == "now":
+                self.assertIn("still runs 1 job whose lease has ended", node.text("why q"))
+            node.basic("Delete", lease=job.lease)
+        self.assertEqual(worker.take().id, waiting)
+
+    def test_a_response_has_at_most_a_mebibyte_or_one_job(self) -> None:
+        node = self.node
+        sizes = [MIB, 400_000, 400_000, 400_000, MIB, MIB, 10]
+        for size in sizes:
+            node.add(b"x" * size)
+        worker = node.worker(slots=10)
+        self.assertEqual([len(worker.take().body) for _ in sizes], sizes)
+        self.assertTrue(all(len(response.jobs) == 1 or response.ByteSize() <= MIB
+                            for response in worker.responses))
+        self.assertIn(2, [len(response.jobs) for response in worker.responses])
+
+    def test_a_worker_on_a_topic_is_logged(self) -> None:
+        node = self.node
+        node.text("push subscribe q queue:copies")
+        node.worker()
+        wait_until(lambda: "worker_on_topic" in node.log_tail())
+
+    def test_the_binary_has_the_file_and_its_comments(self) -> None:
+        node = self.node
+        source = pathlib.Path("proto/holdfast/basic/v1/basic.proto").read_text()
+        self.assertEqual(node.text("proto"), source)
+        request = message_type("grpc.reflection.v1.ServerReflectionRequest")
+        response = message_type("grpc.reflection.v1.ServerReflectionResponse")
+        call = node.channel.stream_stream(
+            "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", request.SerializeToString,
+            response.FromString)
+        (found,) = call(iter([request(file_containing_symbol=SERVICE)]), PATIENCE_S)
+        (encoded,) = found.file_descriptor_response.file_descriptor_proto
+        file = descriptor_pb2.FileDescriptorProto.FromString(encoded)
+        comments = {tuple(place.path): place.leading_comments
+                    for place in file.source_code_info.location}
+        self.assertEqual(file.service[0].method[1].name, "Reserve")
+        self.assertIn("Sends a job whenever", comments[6, 0, 2, 1])
+
+
+if __name__ == "__main__":
+    overlap.main()

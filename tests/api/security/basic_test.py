@@ -1,0 +1,81 @@
+"""Tokens and their limits hold for the basic API, also for calls that are open."""
+
+from typing import Any
+
+from tests.api.security.secured import Grpc, SecuredNode, end_of
+from tests.api.tls.tls_node import InFolder
+from tests.harness import overlap
+from tests.harness.wait import wait_until
+
+
+def reserve(client: Grpc, **fields: Any) -> Any:
+    """Returns an accepted call."""
+    call = client.start("JobQueue/Reserve", iter([{"queues": ["mail"], **fields}]))
+    next(call)
+    return call
+
+
+class BasicApi(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        self.node = SecuredNode(self).with_admin()
+
+    def add(self) -> str:
+        return str(self.node.admin.call("JobQueue/Enqueue", queue="mail")["id"])
+
+    def lease_left(self, job_id: str) -> float:
+        job = self.node.admin.call("Peek", job_id=job_id)["job"]
+        return float(job["lease_remaining"].rstrip("s"))
+
+    def test_a_revoked_worker_loses_its_job_soon(self) -> None:
+        job_id = self.add()
+        client = self.node.grpc(self.node.token("worker", "work:mail"))
+        call = reserve(client)
+        (job,) = next(call)["jobs"]
+        self.node.admin.call("Tokens/RevokeToken", name="worker")
+        self.assertEqual(end_of(call), "UNAUTHENTICATED")
+        wait_until(lambda: self.lease_left(job_id) <= 30, timeout_s=20)
+        self.assertEqual(client.code("JobQueue/Delete", lease=job["lease"]), "UNAUTHENTICATED")
+
+    def test_a_worker_whose_token_expires_keeps_its_job(self) -> None:
+        job_id = self.add()
+        call = reserve(self.node.grpc(self.node.token("worker", "work:mail", lifetime="4s")))
+        (job,) = next(call)["jobs"]
+        self.assertEqual(end_of(call), "UNAUTHENTICATED")
+        wait_until(lambda: self.lease_left(job_id) > 3000)
+        renewed = self.node.grpc(self.node.token("renewed", "work:mail"))
+        self.assertEqual(renewed.code("JobQueue/Delete", lease=job["lease"]), "OK")
+
+    def test_a_forged_lease_reaches_no_job_and_no_slot_of_another_tenant(self) -> None:
+        first, second = self.add(), self.add()
+        worker = self.node.grpc(self.node.token("worker", "work:mail"))
+        call = reserve(worker)
+        (job,) = next(call)["jobs"]
+        other = self.node.grpc(self.node.token("other", "work:other"))
+        forged = job["lease"].replace("mail", "other")
+        for method in ("JobQueue/Delete", "JobQueue/Fail"):
+            self.assertEqual(other.code(method, lease=job["lease"]), "NOT_FOUND")
+            for last in (False, True):
+                self.assertEqual(other.code(method, lease=forged, last=last), "OK")
+        states = [self.node.admin.call("Peek", job_id=each)["job"]["state"]
+                  for each in (first, second)]
+        self.assertEqual(states, ["JOB_STATE_RESERVED", "JOB_STATE_READY"])
+        worker.call("JobQueue/Delete", lease=job["lease"])
+        self.assertEqual(next(call)["jobs"][0]["id"], second)
+
+    def test_open_calls_count_as_waiting_workers(self) -> None:
+        client = self.node.grpc(self.node.token("worker", "work:mail", limits={"waiting_workers": 1}))
+        call = reserve(client)
+        self.assertEqual(client.code("JobQueue/Reserve", queues=["mail"]), "RESOURCE_EXHAUSTED")
+        call.cancel()
+        wait_until(lambda: client.code("JobQueue/Reserve", slots=1001) == "INVALID_ARGUMENT")
+
+    def test_quotas_stop_the_producer(self) -> None:
+        for name, limits in [("stored", {"stored_jobs": 3}), ("rate", {"calls_per_second": 1})]:
+            client = self.node.grpc(self.node.token(name, f"enqueue:{name}", limits=limits))
+            wait_until(lambda client=client, name=name:
+                       client.code("JobQueue/Enqueue", queue=name) == "RESOURCE_EXHAUSTED")
+
+
+if __name__ == "__main__":
+    overlap.main()
