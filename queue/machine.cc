@@ -13,6 +13,7 @@
 #include "queue/machine_parts.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/pending.h"
+#include "queue/model/request_content.h"
 #include "queue/model/state_hash.h"
 #include "queue/tables/request_share.h"
 
@@ -24,7 +25,8 @@ Outcome ExecuteAndKeep(const Command& command, RequestShare share, MachineParts*
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
   if (machine->notices.has_letters()) SendLetters(machine);
-  machine->answered.Keep(command.request, share, outcome, machine->now());
+  machine->answered.Keep(command.request, share, outcome, machine->now(),
+                         RequestContentOf(command, machine->globals.level()));
   machine->windows.EvictOutsideIfMany();
   return outcome;
 }
@@ -142,7 +144,9 @@ Outcome Machine::Apply(const Command& command, LogTime now) {
   const RequestShare share = has_share ? ShareOf(command, *parts_) : RequestShare();
   std::optional<Outcome> answer =
       parts_->answered.Answer(command.request, share, now, parts_->globals.settings(), level());
-  return answer.has_value() ? *std::move(answer) : ExecuteNew(command, share, parts_.get());
+  if (!answer.has_value()) return ExecuteNew(command, share, parts_.get());
+  if (answer->replayed) WarnAfterReplay(command, *parts_, &*answer);
+  return *std::move(answer);
 }
 
 // --- What is in memory.

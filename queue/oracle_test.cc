@@ -80,6 +80,7 @@ constexpr const char* kRareRules[] = {
     "released job replaces another",
     "replace after the window",
     "replaced member leaves the total",
+    "request id is reused",
     "result is dropped",
     "result is kept for the parent",
     "result is lost",

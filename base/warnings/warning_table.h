@@ -60,6 +60,11 @@ inline constexpr WarningKind kWarnJobRefused = {
     "The queue has no room for at least one job. Without warnings=error, the HTTP "
     "status is 200 although that job is not added. Enqueue it again when workers have"
     " made room."};
+inline constexpr WarningKind kWarnRequestIdReused = {
+    "request_id_reused", "0.5.0", true, false,
+    "An earlier call had the same request_id and other content. This is the response "
+    "to that call, and the new content was ignored. Unless this is a retry, send the "
+    "call again with a new request_id."};
 inline constexpr WarningKind kWarnBatchStaysFailed = {
     "batch_stays_failed", "0.4.0", true, true,
     "The job's batch has already counted it as failed. Even if the job succeeds now, "
@@ -207,6 +212,21 @@ inline constexpr WarningKind kWarnWorkerSkipsDeadLetters = {
     "worker_skips_dead_letters", "0.4.0", true, true,
     "A job that reaches the worker's max_attempts is buried, and does not go to the "
     "dead letter queue. Set the limit on the queue instead (--max-attempts)."};
+inline constexpr WarningKind kWarnLeaseExpired = {
+    "lease_expired", "0.5.0", true, false,
+    "The call came after its lease had expired, so it did not change the job. The "
+    "expiry counts as a failure, and the job runs again until it has no attempts "
+    "left. Renew the lease with Touch while the job runs, or ask for a longer one."};
+inline constexpr WarningKind kWarnReleaseRepeatsJob = {
+    "release_repeats_job", "0.5.0", true, false,
+    "A release without a mode counts no failure, and the job keeps its place. So it "
+    "comes back at once, never runs out of attempts, and can block the jobs behind "
+    "it. If the job failed, set the mode RELEASE_MODE_FAIL. To run it later, set a "
+    "delay."};
+inline constexpr WarningKind kWarnWorkerWithoutCredits = {
+    "worker_without_credits", "0.5.0", true, false,
+    "The Work stream has given no credits, so it gets no jobs. Set max_held_jobs in "
+    "the subscription, or send add_credits."};
 inline constexpr WarningKind kWarnBulkRunsAlone = {
     "bulk_runs_alone", "0.4.0", false, false,
     "Jobs have only one attempt, so the handler for many jobs will get them one at a "
@@ -406,6 +426,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDuplicateOfCancelledJob,
     &kWarnDuplicateOfRemovedJob,
     &kWarnJobRefused,
+    &kWarnRequestIdReused,
     &kWarnBatchStaysFailed,
     &kWarnKickDoublesJob,
     &kWarnCancelBreaksOrder,
@@ -439,6 +460,9 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnWorkerOnTopic,
     &kWarnWorkerRetriesIgnored,
     &kWarnWorkerSkipsDeadLetters,
+    &kWarnLeaseExpired,
+    &kWarnReleaseRepeatsJob,
+    &kWarnWorkerWithoutCredits,
     &kWarnBulkRunsAlone,
     &kWarnBulkAttemptsUnknown,
     &kWarnNoSignalHandler,

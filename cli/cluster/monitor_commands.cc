@@ -84,6 +84,7 @@ void ShowWorkers(CliContext* context, const MonitorArguments& arguments) {
                     {"connect_time", TimeText(worker.connect_time())},
                     {"last_heard_time", TimeText(worker.last_heard_time())}});
     if (worker.knows_waits()) list.back()["knows_waits"] = true;
+    if (worker.lacks_credits()) list.back()["lacks_credits"] = true;
     if (worker.has_held_jobs()) list.back()["held_jobs"] = worker.held_jobs();
     if (worker.has_busy_time()) list.back()["busy_time"] = TimeText(worker.busy_time());
     if (worker.has_stuck_time()) list.back()["stuck_time"] = TimeText(worker.stuck_time());

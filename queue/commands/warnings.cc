@@ -11,6 +11,7 @@
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/request_content.h"
 
 namespace holdfast {
 namespace {
@@ -192,6 +193,17 @@ std::vector<CommandWarning> ForeseeWarnings(const Command& command, const Machin
     WarnOfCancel(*cancel, machine, &found);
   }
   return found;
+}
+
+void WarnAfterReplay(const Command& command, const MachineParts& machine, Outcome* outcome) {
+  const uint64_t content = RequestContentOf(command, machine.globals.level());
+  if (content == 0) return;
+  const RequestIdentity& request = command.request;
+  const uint64_t first =
+      machine.answered.unique().ContentOf({request.digest_high, request.digest_low});
+  if (first == 0 || first == content) return;
+  WarnOnce(WarningCause::kRequestIdReused, std::get<EnqueueCommand>(command.body).queue,
+           &outcome->warnings);
 }
 
 void WarnAfterComplete(const CompleteCommand& command, Outcome* outcome) {

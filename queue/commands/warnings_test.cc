@@ -145,6 +145,29 @@ TEST(Warnings, KeyThatOutlivesTheDefaultWindowWarnsOnlyIfItsJobWaits) {
   }
 }
 
+// Returns the number of warnings that the second command gets.
+size_t WarningsOfRepeat(const std::string& level, const std::string& first,
+                        const std::string& second) {
+  MachineDriver driver(WarningDriverOptions({}, 1));
+  driver.Apply(ParsedForWarning("raise-level " + level), kTestOrigin);
+  const JobId job = driver.Apply(ParsedForWarning(first), kTestOrigin).items.front().job;
+  const Outcome repeat = driver.Apply(ParsedForWarning(second), kTestOrigin);
+  EXPECT_TRUE(repeat.replayed);
+  EXPECT_EQ(repeat.items.front().job, job);
+  return repeat.warnings.size();
+}
+
+TEST(Warnings, ReusedRequestIdWarnsOnlyOutsideSlotsAndSeries) {
+  const std::string one = "enqueue q digest=1 ; request=7";
+  const std::string other = "enqueue q digest=2 ; request=7";
+  EXPECT_EQ(WarningsOfRepeat("9", one, other), 1u);
+  EXPECT_EQ(WarningsOfRepeat("8", one, other), 0u);
+  EXPECT_EQ(WarningsOfRepeat("9", one, "enqueue q digest=1 delay=1s ; request=7"), 0u);
+  for (const std::string kind : {" slot=1 slot_number=1", " sequence=1"}) {
+    EXPECT_EQ(WarningsOfRepeat("9", one + kind, other + kind), 0u) << kind;
+  }
+}
+
 TEST(Warnings, ReleasedLevelsHaveNone) {
   MachineDriver driver(WarningDriverOptions({}, 0));
   driver.Apply(ParsedForWarning("raise-level 7"), kTestOrigin);

@@ -26,8 +26,11 @@ enum class WarningCause : uint8_t {
   kCancelBreaksOrder = 7,
   kCleanupPending = 8,
   kDedupWindowEnded = 9,
+  // Only in a replay. The API counts it, because other frontends derive their ids and may add
+  // other details to a retry.
+  kRequestIdReused = 10,
 };
-inline constexpr size_t kWarningCauses = 10;
+inline constexpr size_t kWarningCauses = 11;
 
 struct CommandWarning {
   WarningCause cause = {};

@@ -167,6 +167,8 @@ inline constexpr FeatureLevel kLevelOfPending(8);
 inline constexpr FeatureLevel kLevelOfGroupCaps(8);
 // An enqueue can replace a failed job (queue/commands/edit.h).
 inline constexpr FeatureLevel kLevelOfEdits(8);
+// A request id remembers which jobs it has enqueued (RequestRow::content).
+inline constexpr FeatureLevel kLevelOfRequestContents(9);
 
 }  // namespace holdfast
 

@@ -94,7 +94,7 @@ struct Outcome {
   SessionId session;  // open session
   absl::InlinedVector<ItemOutcome, 1> items;
   std::vector<Grant> grants;  // reserve, reserve job
-  // A shard gives at most one for each cause. A remembered outcome has none.
+  // A shard gives at most one for each cause. They are not remembered with a request.
   std::vector<CommandWarning> warnings = {};
 };
 

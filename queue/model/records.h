@@ -270,6 +270,7 @@ struct RequestRow {
   RequestShare share = {};
   uint64_t sequence = 0;  // the highest number of a series or slot; 0: a single request
   bool is_slot = false;
+  uint64_t content = 0;  // see RequestContentOf; 0: not compared. Only without a sequence
 
   bool is_series() const { return sequence != 0 && !is_slot; }
 };

@@ -292,6 +292,7 @@ uint64_t HashOf(const RequestKey& key, const RequestRow& row) {
   hash.Add(key.digest_high, key.digest_low).Add(Bits(key.expires), HashOf(row.outcome));
   if (row.share != RequestShare()) hash.Add(row.share.value(), row.sequence);
   if (row.is_slot) hash.Add(1, row.sequence);
+  if (row.content != 0) hash.Add(2, row.content);
   return hash.Finish();
 }
 

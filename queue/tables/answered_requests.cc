@@ -114,7 +114,7 @@ void AnsweredRequests::KeepInSession(const RequestIdentity& request, const Outco
 }
 
 void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare share,
-                                  const Outcome& outcome, LogTime now) {
+                                  const Outcome& outcome, LogTime now, uint64_t content) {
   if (outcome.code == OutcomeCode::kQueueChanged && !MutantIs(Mutant::kChangedQueueRemembered)) {
     return;
   }
@@ -122,7 +122,7 @@ void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare s
     return;
   }
   if (request.in_slot()) return KeepInSlot(request, share, outcome, now);
-  unique_.Remember(DigestIn(request), {outcome, share, request.sequence}, now,
+  unique_.Remember(DigestIn(request), {outcome, share, request.sequence, false, content}, now,
                    now + request.lifetime);
 }
 

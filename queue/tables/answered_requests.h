@@ -33,13 +33,14 @@ class AnsweredRequests {
     if (request.has_digest()) return AnswerUnique(request, share, now, settings, level);
     return std::nullopt;
   }
-  void Keep(const RequestIdentity& request, RequestShare share, const Outcome& outcome,
-            LogTime now) {
+  // `content`: as in RequestRow.
+  void Keep(const RequestIdentity& request, RequestShare share, const Outcome& outcome, LogTime now,
+            uint64_t content = 0) {
     if (outcome.code == OutcomeCode::kNothingReady) return;
     if (request.has_session()) {
       KeepInSession(request, outcome, now);
     } else if (request.has_digest()) {
-      KeepUnique(request, share, outcome, now);
+      KeepUnique(request, share, outcome, now, content);
     }
   }
 
@@ -70,7 +71,7 @@ class AnsweredRequests {
                   LogTime now);
   void KeepInSession(const RequestIdentity& request, const Outcome& outcome, LogTime now);
   void KeepUnique(const RequestIdentity& request, RequestShare share, const Outcome& outcome,
-                  LogTime now);
+                  LogTime now, uint64_t content);
 
   SessionTable sessions_;
   RequestMemory unique_;  // requests with an id that is unique by itself

@@ -36,6 +36,11 @@ Outcome RequestMemory::OutcomeOf(Digest digest) const {
   return FindEntry(digest)->WholeRow().outcome;
 }
 
+uint64_t RequestMemory::ContentOf(Digest digest) const {
+  const Entry* entry = FindEntry(digest);
+  return entry == nullptr ? 0 : entry->row.content;
+}
+
 LogTime RequestMemory::EndOf(Digest digest) const {
   const Entry* entry = FindEntry(digest);
   return entry == nullptr ? LogTime() : entry->expires;

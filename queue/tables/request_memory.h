@@ -43,6 +43,8 @@ class RequestMemory {
   std::optional<uint64_t> Find(Digest digest, LogTime now) const;
   // REQUIRES: Find has found it.
   Outcome OutcomeOf(Digest digest) const;
+  // RequestRow::content. 0 if there is no entry.
+  uint64_t ContentOf(Digest digest) const;
   // When the entry ends. LogTime() if there is none.
   LogTime EndOf(Digest digest) const;
   // Remembers an outcome until `expires`.

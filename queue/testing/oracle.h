@@ -127,6 +127,7 @@ class Oracle {
     std::optional<Share> share;
     uint64_t sequence = 0;
     uint64_t weight = 1;
+    std::optional<std::vector<std::pair<uint64_t, uint32_t>>> payloads = std::nullopt;
   };
   // How a job enters its queue.
   struct Entry {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "queue/testing/oracle.h"
 
@@ -28,6 +29,21 @@ uint64_t WeightOfOutcome(const Outcome& outcome) {
                  item.due != last.due;
   }
   return 1 + outcome.grants.size() / 8 + irregular / 32;
+}
+
+// The digests and sizes of the payloads, if a repeat of the command's id is compared with them.
+std::optional<std::vector<std::pair<uint64_t, uint32_t>>> ComparedPayloads(const Command& command,
+                                                                           FeatureLevel level) {
+  const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
+  if (level < FeatureLevel(9) || enqueue == nullptr || enqueue->edits != JobId() ||
+      command.request.sequence != 0 || command.request.slot.number != 0) {
+    return std::nullopt;
+  }
+  std::vector<std::pair<uint64_t, uint32_t>> payloads;
+  for (const JobSpec& job : enqueue->jobs) {
+    payloads.emplace_back(job.payload_digest, job.payload_size_bytes);
+  }
+  return payloads;
 }
 
 }  // namespace
@@ -72,9 +88,15 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   const bool is_known = it != requests_.end() && now_ < it->second.expires;
   if (is_known && sequence < it->second.sequence)
     return NotExecuted(OutcomeCode::kOutcomeForgotten);
+  const auto payloads = ComparedPayloads(command, level_);
   if (is_known && sequence == it->second.sequence) {
     Outcome outcome = it->second.outcome;
     outcome.replayed = true;
+    if (payloads.has_value() && it->second.payloads.has_value() &&
+        payloads != it->second.payloads) {
+      Use("request id is reused");
+      outcome.warnings = {{WarningCause::kRequestIdReused}};
+    }
     return outcome;
   }
   const RequestSlot& slot = command.request.slot;
@@ -113,7 +135,8 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   const Outcome outcome = Execute(command.body);
   if (outcome.code != OutcomeCode::kNothingReady && outcome.code != OutcomeCode::kQueueChanged) {
     requests_[slot.number != 0 ? slot_key : key] =
-        Request{expires, outcome, share, std::max(sequence, slot.number), WeightOfOutcome(outcome)};
+        Request{expires, outcome, share, std::max(sequence, slot.number), WeightOfOutcome(outcome),
+                payloads};
   }
   return outcome;
 }

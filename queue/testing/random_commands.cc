@@ -104,6 +104,7 @@ class Generator {
     has_pending_ = seed % 32 >= 24;
     if (has_pending_) requests_max_ = 1'000'000;
     has_level8_ = has_level8_ || has_pending_;
+    has_level9_ = seed % 3 != 0;
   }
 
   CommandStream Run(size_t length) {
@@ -127,7 +128,7 @@ class Generator {
       }
       if (i == level7_at) RaiseToLevel7();
       if (i == level7_at + length / 20 && has_level8_) {
-        Emit({{}, RaiseLevelCommand{FeatureLevel(8)}});
+        Emit({{}, RaiseLevelCommand{FeatureLevel(has_level9_ ? 9 : 8)}});
         level8_ = true;
       }
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
@@ -232,6 +233,8 @@ class Generator {
         command.request.sequence = std::exchange(command.request.digest_low, 41);
       } else if (level7_ && command.request.digest_low > 34) {
         command.request.slot = {2, command.request.digest_high, command.request.digest_low - 34};
+      } else if (level8_ && has_level9_ && enqueue != nullptr) {
+        command.request.digest_low = 11;  // so that enqueues reuse their ids
       }
     } else if (dice < 11 && last_session_ != 0) {
       const uint64_t newest = last_session_ + (prng_.Chance(1, 20) ? 1 : 0);
@@ -733,6 +736,7 @@ class Generator {
   bool upgraded_ = false;  // to feature level 5
   bool level6_ = false;
   bool level7_ = false;
+  bool has_level9_ = false;  // only with has_level8_
   bool has_level8_ = false;
   bool level8_ = false;
   LogDuration linger_;

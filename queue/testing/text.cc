@@ -381,6 +381,9 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   std::ostringstream out;
   out << CodeText(outcome.code);
   if (outcome.replayed) out << " replayed";
+  for (const CommandWarning& warning : outcome.warnings) {
+    if (warning.cause == WarningCause::kRequestIdReused) out << " id_reused";
+  }
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
   if (std::holds_alternative<KickCommand>(body) && outcome.number.sleepers() != 0) {
     out << " count=" << outcome.number.jobs() << " sleepers=" << outcome.number.sleepers();

@@ -83,9 +83,24 @@ Rejections RejectionsOf(const rpc::Call* call) {
   return rejects;
 }
 
+v1::CallWarning ReportWarning(const WarningKind& kind, std::string_view queue,
+                              std::string_view detail) {
+  NoteWarning(kind, queue, detail);
+  v1::CallWarning warning;
+  warning.set_code(std::string(kind.code));
+  warning.set_queue(std::string(queue));
+  warning.set_message(kind.Message(detail));
+  return warning;
+}
+
+void AppendWarning(const v1::CallWarning& warning, WarningMessages* out) {
+  AppendWarningMessage(*FindWarningKind(warning.code()), warning.queue(), warning.message(), out);
+}
+
 void FillWarnings(const std::vector<CommandWarning>& warnings, WarningMessages* out) {
   for (const auto& [cause, queue] : warnings) {
     const WarningKind& kind = WarningKindOf(cause);
+    if (cause == WarningCause::kRequestIdReused) NoteWarning(kind, queue);
     AppendWarningMessage(kind, queue, kind.Message(""), out);
   }
 }

@@ -61,7 +61,13 @@ bool ListsWarning(std::string_view codes, const WarningKind& kind);
 
 // For Command::rejects. WholeFailure then reports a rejection.
 Rejections RejectionsOf(const rpc::Call* call);
-// Appends warnings that a shard counts itself, unless `out` has them or is full.
+// Counts and logs a warning that cannot reject its call. The log gets `detail` too, so that must
+// not quote the caller.
+v1::CallWarning ReportWarning(const WarningKind& kind, std::string_view queue,
+                              std::string_view detail);
+// Appends a warning that has been counted, unless `out` has its code and queue or is full.
+void AppendWarning(const v1::CallWarning& warning, WarningMessages* out);
+// The same for the warnings of an outcome. Counts kRequestIdReused, which its shard does not.
 void FillWarnings(const std::vector<CommandWarning>& warnings, WarningMessages* out);
 
 }  // namespace holdfast

@@ -18,7 +18,7 @@ constexpr const WarningKind* kKindsOfCauses[] = {
     &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,   &kWarnDelayedJobOvertaken,
     &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
     &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending,
-    &kWarnDedupWindowEnded};
+    &kWarnDedupWindowEnded,    &kWarnRequestIdReused};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {
@@ -39,11 +39,11 @@ const WarningKind& WarningKindOf(WarningCause cause) {
   return *kKindsOfCauses[static_cast<size_t>(cause)];
 }
 
-void NoteWarning(const WarningKind& kind, std::string_view queue) {
+void NoteWarning(const WarningKind& kind, std::string_view queue, std::string_view detail) {
   WarningTally& tally = TallyOfWarning(kind);
   ++tally.count;
   if (const uint64_t calls = tally.lines.Count(); calls > 0) {
-    LogEvent(Severity::kWarning, "call_warning", kind.text,
+    LogEvent(Severity::kWarning, "call_warning", kind.Message(detail),
              {{"code", std::string(kind.code)}, {"queue", std::string(queue)}, {"calls", calls}});
   }
 }

@@ -17,7 +17,8 @@ namespace holdfast {
 const WarningKind& WarningKindOf(WarningCause cause);
 
 // REQUIRES: `kind` is a row of the table, and `queue` is a valid name or empty.
-void NoteWarning(const WarningKind& kind, std::string_view queue);
+// `detail` is logged, so it must not quote the caller.
+void NoteWarning(const WarningKind& kind, std::string_view queue, std::string_view detail = "");
 // The number of times that it was noted since the process started.
 uint64_t WarningCount(const WarningKind& kind);
 

@@ -63,6 +63,7 @@ MORE_TESTS = [
     "//tests/api/support:bundle_test",
     "//tests/api/support:settings_test",
     "//tests/api/tls:cluster_test",
+    "//tests/api/warnings:callers_test",
     "//tests/api/warnings:catch_up_test",
     "//tests/api/warnings:crossings_test",
     "//tests/backup:clusters_test",

@@ -15,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
 #include "queue/model/option_table.h"
+#include "queue/model/request_content.h"
 #include "queue/testing/option_examples.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/entry_codec.h"
@@ -624,6 +625,17 @@ Lines RevisionAndLateRows() {
   };
 }
 
+Lines RequestContentRows() {
+  JobSpec job;
+  job.payload_size_bytes = 5;
+  job.payload_digest = 300;
+  Command enqueue = {{}, EnqueueCommand{.queue = "mail", .jobs = {job}}};
+  enqueue.request.digest_low = 7;
+  const uint64_t content = RequestContentOf(enqueue, kLevelOfRequestContents);
+  return {{"row.request_content",
+           EncodeSmallRow(RequestRow{Outcome(), RequestShare(301), 0, false, content})}};
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -682,6 +694,8 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
     made[FeatureLevel(7)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GoldenLevel8Rows(GoldenJob()))
     made[FeatureLevel(8)][name] = Hex(bytes);
+  for (const auto& [name, bytes] : RequestContentRows())
+    made[kLevelOfRequestContents][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxCommands()) {
     made[name.starts_with("command.") ? LevelOf(bytes) : kLevelOfOutbox][name] = Hex(bytes);

@@ -51,6 +51,7 @@ constexpr uint8_t kRequestRowVersion2 = 2;
 // The newest request of a series.
 constexpr uint8_t kRequestRowVersion3 = 3;
 constexpr uint8_t kRequestRowVersion4 = 4;  // the same for a slot
+constexpr uint8_t kRequestRowVersion5 = 5;  // version 2 with a content
 constexpr uint8_t kAppliedRowVersion2 = 2;
 // The globals of a shard with a default retry policy.
 constexpr uint8_t kGlobalsRowVersion2 = 2;
@@ -412,11 +413,13 @@ bool ReadRestAsOutcome(ByteReader* in, Outcome* outcome) {
 
 uint8_t RequestRowVersionOf(const RequestRow& row) {
   if (row.sequence != 0) return row.is_slot ? kRequestRowVersion4 : kRequestRowVersion3;
+  if (row.content != 0) return kRequestRowVersion5;
   return row.share != RequestShare() ? kRequestRowVersion2 : kRowVersion;
 }
 void PutRow(std::string* out, const RequestRow& row) {
   if (RequestRowVersionOf(row) >= kRequestRowVersion2) Put(out, row.share);
   if (row.sequence != 0) Put(out, row.sequence);
+  if (RequestRowVersionOf(row) == kRequestRowVersion5) Put(out, row.content);
   AppendOutcome(out, row.outcome);
 }
 absl::StatusOr<SmallRow> DecodeRequestRow(std::string_view value) {
@@ -426,9 +429,11 @@ absl::StatusOr<SmallRow> DecodeRequestRow(std::string_view value) {
   bool ok = in.Fixed8(&version);
   row.is_slot = version == kRequestRowVersion4;
   if (ok && version >= kRequestRowVersion2) ok = Read(&in, &row.share);
-  if (ok && version >= kRequestRowVersion3) ok = Read(&in, &row.sequence);
+  if (ok && version >= kRequestRowVersion3) {
+    ok = Read(&in, version == kRequestRowVersion5 ? &row.content : &row.sequence);
+  }
   if (!ok || version != RequestRowVersionOf(row) || !ReadRestAsOutcome(&in, &row.outcome)) {
-    return Malformed("request", value, in, kRequestRowVersion4);
+    return Malformed("request", value, in, kRequestRowVersion5);
   }
   return SmallRow(std::move(row));
 }

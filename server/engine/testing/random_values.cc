@@ -356,6 +356,9 @@ SmallRow RandomValues::Row(int kind) {
     case 2:
       return NodeFloorRow{Number()};
     case 3:
+      if (prng_.Chance(1, 4)) {
+        return RequestRow{AnyOutcome(), RequestShare(Number()), 0, false, Number()};
+      }
       return RequestRow{AnyOutcome(), RequestShare(prng_.Chance(1, 2) ? Number() : 0),
                         prng_.Chance(1, 4) ? Number() : 0};
     case 4:

@@ -262,7 +262,7 @@ bool SameRow(const NodeFloorRow& a, const NodeFloorRow& b) {
 }
 bool SameRow(const RequestRow& a, const RequestRow& b) {
   return a.share == b.share && a.sequence == b.sequence && a.is_slot == b.is_slot &&
-         Same(a.outcome, b.outcome);
+         a.content == b.content && Same(a.outcome, b.outcome);
 }
 bool SameRow(const SessionRow& a, const SessionRow& b) {
   return a.idle_limit == b.idle_limit && a.expires == b.expires && a.floor == b.floor;

@@ -233,6 +233,12 @@ void WorkerPresence::Holds(size_t jobs) {
   entry_->row.held_jobs = jobs;
 }
 
+void WorkerPresence::Credits(WorkerCredits credits) {
+  absl::MutexLock lock(&entry_->mutex);
+  entry_->row.lacks_credits_since =
+      credits == WorkerCredits::kLacking ? std::optional(MonotonicTime::Now()) : std::nullopt;
+}
+
 void WorkerPresence::Reports(const WorkerReport& report) {
   absl::MutexLock lock(&tables_->mutex);
   if (entry_->poller_key.empty()) tables_->Record(entry_.get(), report);

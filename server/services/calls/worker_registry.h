@@ -28,6 +28,7 @@ namespace holdfast {
 
 enum class WorkerProtocol : uint8_t { kStream, kReserve, kBeanstalkd };
 enum class WorkerState : uint8_t { kActive, kLost, kStopped };
+enum class WorkerCredits : uint8_t { kEnough, kLacking };
 
 // The views need to last only for the call of Arrive.
 struct WorkerArrival {
@@ -57,6 +58,7 @@ struct WorkerRow {
   // As the worker last reported. Both are cleared when it leaves.
   uint32_t abandoned_handlers = 0;
   std::optional<MonotonicTime> stuck_since;
+  std::optional<MonotonicTime> lacks_credits_since;  // its stream has neither credits nor jobs
 };
 
 struct WorkerReport {
@@ -116,6 +118,7 @@ class WorkerPresence {
 
   void Heard();
   void Holds(size_t jobs);
+  void Credits(WorkerCredits credits);
   void Reports(const WorkerReport& report);
   void Watches(std::span<const std::string> queues);
   // For unary reserves, whose leases have no holder.

@@ -14,12 +14,16 @@
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
+#include "server/services/jobs/settle_warnings.h"
 
 namespace holdfast {
 
-// REQUIRES: the environment's engine lives until `done` has been called.
-inline void ExecuteComplete(const CallEnvironment& environment, const Command& command,
-                            ExecuteDone done, const rpc::Call* call) {
+// `answer`: as for SettleWarnings::Watch. REQUIRES: the environment's engine lives until its call.
+template <class Answer>
+void ExecuteComplete(const CallEnvironment& environment, const Command& command, Answer answer,
+                     const rpc::Call* call) {
+  ExecuteDone done = environment.settle_warnings->Watch(
+      {.engine = environment.engine, .call = call}, command, std::move(answer));
   if (environment.follow_ups != nullptr) {
     done = environment.follow_ups->Watch(std::get<CompleteCommand>(command.body),
                                          call->loop()->MonotonicMicros(), std::move(done));

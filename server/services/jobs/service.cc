@@ -7,6 +7,7 @@
 #include "server/services/jobs/enqueue_stream.h"
 #include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/reserve_call.h"
+#include "server/services/jobs/settle_warnings.h"
 #include "server/services/jobs/work_stream.h"
 
 namespace holdfast {
@@ -15,6 +16,7 @@ HoldfastService::HoldfastService(const CallEnvironment& environment)
     : Service("holdfast.v1.Holdfast", rpc::Audience::kClients),
       environment_(environment),
       follow_ups_(std::make_shared<FollowUpWarnings>(environment.engine)),
+      settle_warnings_(std::make_shared<SettleWarnings>()),
       cancels_(environment.inspector) {
   methods::ForEachJobHandler<HoldfastService>(
       [this](std::string_view name, auto handler) { Serve(name, handler); });
@@ -38,6 +40,7 @@ CallEnvironment HoldfastService::EnvironmentOf(rpc::Call* call) const {
   environment.engine = EngineOf(call);
   environment.follow_ups = follow_ups_.get();
   environment.cancels = &cancels_;
+  environment.settle_warnings = settle_warnings_.get();
   return environment;
 }
 

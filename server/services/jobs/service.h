@@ -28,6 +28,7 @@ namespace holdfast {
 class FollowUpWarnings;
 class Inspector;
 class RequestGate;
+class SettleWarnings;
 class WorkerRegistry;
 
 // What every call works with.
@@ -44,6 +45,7 @@ struct CallEnvironment {
   // HoldfastService sets these for its calls.
   FollowUpWarnings* follow_ups = nullptr;
   const RecentCancels* cancels = nullptr;
+  SettleWarnings* settle_warnings = nullptr;
 
   bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
 };
@@ -99,6 +101,7 @@ class HoldfastService final : public rpc::Service {
 
   const CallEnvironment environment_;
   const std::shared_ptr<FollowUpWarnings> follow_ups_;
+  const std::shared_ptr<SettleWarnings> settle_warnings_;
   RecentCancels cancels_;
 };
 

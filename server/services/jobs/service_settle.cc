@@ -13,22 +13,37 @@
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
+#include "server/services/jobs/settle_warnings.h"
 
 namespace holdfast {
 namespace {
 
 template <SettleKind kKind, class Request, class Response>
-void Settle(Engine* engine, const WallShift& wall_shift, rpc::Call* call, const Request& request,
+void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& request,
             Response* response) {
   Command command;
   if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
   // The result of a delete has no times.
-  const LogDuration shift = kKind == SettleKind::kDelete ? LogDuration() : wall_shift.Now();
-  return ExecuteUnary(engine, call, command, static_cast<size_t>(request.leases_size()),
-                      [response, shift](const ExecuteResult& result) {
-                        FillLeaseResults(kKind, result, shift, response->mutable_results());
-                        response->set_replayed(result.outcome.replayed);
-                      });
+  const LogDuration shift =
+      kKind == SettleKind::kDelete ? LogDuration() : environment.wall_shift.Now();
+  const auto answer = [call, response, shift, leases = static_cast<size_t>(request.leases_size())](
+                          const ExecuteResult& result, const SettleWarning& warning) {
+    if (const auto failure = WholeFailure(result, leases)) return call->Finish(failure->ToGrpc());
+    FillLeaseResults(kKind, result, shift, response->mutable_results());
+    if constexpr (kKind != SettleKind::kTouch) response->set_replayed(result.outcome.replayed);
+    if (warning != nullptr) AppendWarning(*warning, response->mutable_warnings());
+    call->Finish(grpc::Status::OK);
+  };
+  SettleWarnings::Settlement settlement = {.engine = environment.engine, .call = call};
+  if constexpr (kKind == SettleKind::kRelease) settlement.release = &request;
+  ExecuteDone done = environment.settle_warnings->Watch(settlement, command, answer);
+  if constexpr (kKind == SettleKind::kTouch) {
+    if (!request.log().empty() && environment.workers != nullptr) {
+      done = environment.workers->logs().Watch(environment.engine, request, MonotonicTime::Now(),
+                                               std::move(done));
+    }
+  }
+  environment.engine->Execute(command, std::move(done), ClientOf(call));
 }
 
 // KickJobs and DeleteJobs.
@@ -46,20 +61,20 @@ void FillJobResults(const Outcome& outcome, Response* response) {
 template <class Response>
 void CompleteUnary(const CallEnvironment& environment, rpc::Call* call, const Command& command,
                    SettleKind kind, Response* response) {
-  auto answer =
-      [call, response, kind, shift = environment.wall_shift.Now(),
-       count = std::get<CompleteCommand>(command.body).follow_ups.size()](ExecuteResult result) {
-        if (const auto failure = ReduceToLease(count, &result))
-          return call->Finish(failure->ToGrpc());
-        FillLeaseResults(kind, result, shift, response->mutable_results());
-        if constexpr (std::is_same_v<Response, v1::CompleteResponse>) {
-          FillWarnings(result.outcome.warnings, response->mutable_warnings());
-        } else {
-          response->set_step_count(result.outcome.number.steps());
-        }
-        response->set_replayed(result.outcome.replayed);
-        call->Finish(grpc::Status::OK);
-      };
+  auto answer = [call, response, kind, shift = environment.wall_shift.Now(),
+                 count = std::get<CompleteCommand>(command.body).follow_ups.size()](
+                    ExecuteResult result, const SettleWarning& warning) {
+    if (const auto failure = ReduceToLease(count, &result)) return call->Finish(failure->ToGrpc());
+    FillLeaseResults(kind, result, shift, response->mutable_results());
+    if constexpr (std::is_same_v<Response, v1::CompleteResponse>) {
+      FillWarnings(result.outcome.warnings, response->mutable_warnings());
+    } else {
+      response->set_step_count(result.outcome.number.steps());
+    }
+    if (warning != nullptr) AppendWarning(*warning, response->mutable_warnings());
+    response->set_replayed(result.outcome.replayed);
+    call->Finish(grpc::Status::OK);
+  };
   ExecuteComplete(environment, command, answer, call);
 }
 
@@ -84,37 +99,22 @@ void FinishKeyDelete(rpc::Call* call, const v1::JobKey& key, const ExecuteResult
 
 void HoldfastService::Delete(rpc::Call* call, const v1::DeleteRequest* request,
                              v1::DeleteResponse* response) {
-  return Settle<SettleKind::kDelete>(EngineOf(call), environment_.wall_shift, call, *request,
-                                     response);
+  return Settle<SettleKind::kDelete>(EnvironmentOf(call), call, *request, response);
 }
 
 void HoldfastService::Release(rpc::Call* call, const v1::ReleaseRequest* request,
                               v1::ReleaseResponse* response) {
-  return Settle<SettleKind::kRelease>(EngineOf(call), environment_.wall_shift, call, *request,
-                                      response);
+  return Settle<SettleKind::kRelease>(EnvironmentOf(call), call, *request, response);
 }
 
 void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
                             v1::TouchResponse* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  ExecuteDone done = [call, response, leases = static_cast<size_t>(request->leases_size()),
-                      shift = environment_.wall_shift.Now()](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, leases)) return call->Finish(failure->ToGrpc());
-    FillLeaseResults(SettleKind::kTouch, result, shift, response->mutable_results());
-    call->Finish(grpc::Status::OK);
-  };
-  if (!request->log().empty() && environment_.workers != nullptr) {
-    done = environment_.workers->logs().Watch(environment_.engine, *request, MonotonicTime::Now(),
-                                              std::move(done));
-  }
-  EngineOf(call)->Execute(command, std::move(done), ClientOf(call));
+  return Settle<SettleKind::kTouch>(EnvironmentOf(call), call, *request, response);
 }
 
 void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
                            v1::BuryResponse* response) {
-  return Settle<SettleKind::kBury>(EngineOf(call), environment_.wall_shift, call, *request,
-                                   response);
+  return Settle<SettleKind::kBury>(EnvironmentOf(call), call, *request, response);
 }
 
 void HoldfastService::Complete(rpc::Call* call, const v1::CompleteRequest* request,

@@ -91,7 +91,7 @@ void FillCancelled(const WorkOutbox::CancelledLease& lease, v1::CancelledLease* 
 // The fields that follow the results.
 void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
   const auto is_quiet = [](const WorkOutbox::Settled& one) {
-    return one.result.outcome.warnings.empty();
+    return one.result.outcome.warnings.empty() && one.warning == nullptr;
   };
   if (outbox.cancelled.empty() && !outbox.drain.has_value() && !outbox.pushing_stopped &&
       outbox.warnings.empty() && std::ranges::all_of(outbox.settled, is_quiet)) {
@@ -108,6 +108,7 @@ void AppendWorkNotices(const WorkOutbox& outbox, std::string* out) {
   for (const v1::CallWarning& warning : outbox.warnings) *notices->add_warnings() = warning;
   for (const WorkOutbox::Settled& one : outbox.settled) {
     FillWarnings(one.result.outcome.warnings, notices->mutable_warnings());
+    if (one.warning != nullptr) AppendWarning(*one.warning, notices->mutable_warnings());
   }
   notices->AppendToString(out);
 }

@@ -26,6 +26,7 @@
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
+#include "server/services/jobs/settle_warnings.h"
 
 namespace holdfast {
 
@@ -47,6 +48,7 @@ struct WorkOutbox {
     Settling settling;
     std::optional<Failure> refused = {};  // by this frontend
     ExecuteResult result = {};            // otherwise
+    SettleWarning warning = nullptr;
   };
   struct GrantedJob {
     GrantedJob() = default;

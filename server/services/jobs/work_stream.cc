@@ -5,6 +5,7 @@
 
 #include "base/executor.h"
 #include "base/mutant.h"
+#include "base/warnings/warning_table.h"
 #include "server/auth/call_guard.h"
 
 namespace holdfast {
@@ -32,6 +33,7 @@ void WorkStreamCall::Decide(Next* next) {
     End(DrainingFailure().ToGrpc(), next);
   }
   if (!awaits_check_) DecideReserve(next);
+  if (watches_credits_) WatchCredits();
   if (stop_notice_ == StopNotice::kOwed && waiting_.empty() && !broken_) {
     stop_notice_ = StopNotice::kTold;
     outbox_.pushing_stopped = true;
@@ -46,6 +48,16 @@ void WorkStreamCall::Decide(Next* next) {
   if (!writing_ && !broken_ && !awaits_check_ && !outbox_.empty()) {
     writing_ = true;
     next->write = true;
+  }
+}
+
+void WorkStreamCall::WatchCredits() {
+  const bool lacks = pushing_ && budget_.free() == 0 && waiting_.empty() && budget_.held() <= 0;
+  if (std::exchange(lacks_credits_, lacks) != lacks && presence_ != nullptr) {
+    presence_->Credits(lacks ? WorkerCredits::kLacking : WorkerCredits::kEnough);
+  }
+  if (lacks && !first_credits_.set && std::exchange(awaits_credits_, false)) {
+    outbox_.warnings.push_back(ReportWarning(kWarnWorkerWithoutCredits, queues_.front(), ""));
   }
 }
 

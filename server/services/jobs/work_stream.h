@@ -117,6 +117,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // For good. Jobs that are not written go back.
   void StopPushing(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void LeaseEnded(const EndedLease& lease);
+  // Notifies the worker and the registry if the stream can get no jobs for lack of credits.
+  void WatchCredits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Now and then, for leases whose ends were not told.
   void DecideLook(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Asks the engine whether the worker still holds it.
@@ -189,6 +191,11 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   enum class StopNotice : uint8_t { kNotAsked, kOwed, kTold };
   StopNotice stop_notice_ ABSL_GUARDED_BY(mutex_) = StopNotice::kNotAsked;
   PushBudget budget_ ABSL_GUARDED_BY(mutex_);
+  bool watches_credits_ ABSL_GUARDED_BY(mutex_) = false;
+  bool lacks_credits_ ABSL_GUARDED_BY(mutex_) = false;  // as presence_ knows it
+  // It has never had credits, and gets a warning when first_credits_ ends.
+  bool awaits_credits_ ABSL_GUARDED_BY(mutex_) = false;
+  Timer first_credits_ ABSL_GUARDED_BY(mutex_);
   // True once it has been given a job that keeps a record. Until then its name is not logged.
   bool has_recorded_jobs_ ABSL_GUARDED_BY(mutex_) = false;
   bool plenty_ ABSL_GUARDED_BY(mutex_) = false;  // the last reserve got all it asked for

@@ -24,6 +24,9 @@
 namespace holdfast {
 namespace {
 
+// A worker may wait for the window before it gives its first credits.
+constexpr absl::Duration kFirstCreditsPatience = absl::Seconds(3);
+
 using Leases = google::protobuf::RepeatedPtrField<v1::Lease>;
 
 const Leases& LeasesOf(const v1::Settlement& settlement) {
@@ -180,6 +183,10 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
   outbox_.settlements_max = kSettlementsMax;
+  // A library that reconnects while its handlers are busy has no credits to give.
+  watches_credits_ = held_jobs_max_ == 0 && !message.worker().version().starts_with("holdfast-");
+  awaits_credits_ = watches_credits_ && message.credits() == 0;
+  if (awaits_credits_) Set(&first_credits_, kFirstCreditsPatience);
   if (environment_.workers != nullptr) {
     presence_ =
         environment_.workers->Arrive({.protocol = WorkerProtocol::kStream,
@@ -212,7 +219,8 @@ void WorkStreamCall::SubscriptionChecked(const CallWarnings& warnings) {
     ++acting_;
     if (rejection.has_value()) End(rejection->ToGrpc(), &next);
     awaits_check_ = false;
-    outbox_.warnings.assign(notice.warnings().begin(), notice.warnings().end());
+    outbox_.warnings.insert(outbox_.warnings.end(), notice.warnings().begin(),
+                            notice.warnings().end());
     Decide(&next);
   }
   Act(&next);
@@ -249,6 +257,7 @@ Violation WorkStreamCall::AddCredits(uint32_t credits) {
   if (Violation violation = CheckAtMost("add_credits", credits, kCreditsMax)) return violation;
   absl::MutexLock lock(&mutex_);
   budget_.AddCredits(credits);
+  awaits_credits_ = false;
   return nullptr;
 }
 
@@ -293,10 +302,15 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
     return;
   }
-  ExecuteDone done = [this, number,
-                      settling = std::move(settling)](ExecuteResult&& result) mutable {
-    Answer(number, {.settling = std::move(settling), .result = std::move(result)});
+  auto answer = [this, number, settling = std::move(settling)](ExecuteResult&& result,
+                                                               SettleWarning warning) mutable {
+    Answer(number, {.settling = std::move(settling),
+                    .result = std::move(result),
+                    .warning = std::move(warning)});
   };
+  ExecuteDone done = environment_.settle_warnings->Watch(
+      {.engine = environment_.engine, .call = call_, .release = &settlement.release_jobs()},
+      command, std::move(answer));
   if (settlement.has_touch_jobs() && !settlement.touch_jobs().log().empty() &&
       environment_.workers != nullptr) {
     done = environment_.workers->logs().Watch(environment_.engine, settlement.touch_jobs(),
@@ -331,11 +345,13 @@ void WorkStreamCall::Complete(Settling settling, const Request& request) {
     return Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
   }
   auto answer = [this, number, count = std::get<CompleteCommand>(command.body).follow_ups.size(),
-                 settling = std::move(settling)](ExecuteResult&& result) mutable {
+                 settling = std::move(settling)](ExecuteResult&& result,
+                                                 SettleWarning warning) mutable {
     std::optional<Failure> refused = ReduceToLease(count, &result);
     Answer(number, {.settling = std::move(settling),
                     .refused = std::move(refused),
-                    .result = std::move(result)});
+                    .result = std::move(result),
+                    .warning = std::move(warning)});
   };
   ExecuteComplete(environment_, command, std::move(answer), call_);
 }
@@ -346,6 +362,7 @@ void WorkStreamCall::Answer(uint64_t number, Settled&& settled) {
     absl::MutexLock lock(&mutex_);
     ++acting_;
     LetGoOf(settled);
+    awaits_credits_ = false;  // the stream may only settle jobs that were reserved elsewhere
     order_.Finish(number, std::move(settled), &outbox_.settled);
     if (broken_) outbox_.settled.clear();
     Decide(&next);

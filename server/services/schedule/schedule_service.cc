@@ -220,7 +220,10 @@ class ScheduleService final : public rpc::Service {
     }
     response->set_job_id(item.job.value());
     response->set_skipped(item.deduplicated);
-    FillWarnings(result.outcome.warnings, response->mutable_warnings());
+    // The payload has the time of the call, so a retry would look like a reused request id.
+    if (!result.outcome.replayed) {
+      FillWarnings(result.outcome.warnings, response->mutable_warnings());
+    }
     call->Finish(grpc::Status::OK);
   }
 

@@ -6,6 +6,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     private = [
         "child_causes.h",
+        "repeat_causes.h",
         "wait_remedies.h",
     ],
     test_deps = ["//server/engine/testing:fake_engine"],

@@ -288,6 +288,14 @@ WaitCause CauseOfApproval(const Job& job, const WaitFacts& facts) {
       .job = job.id};
 }
 
+// Ends a message. Empty if all workers have credits.
+std::string ClauseOfCredits(const WorkerFacts& workers) {
+  if (workers.lacking_credits == 0) return "";
+  return absl::StrCat(". ", CountOf(workers.lacking_credits, "Work stream"),
+                      workers.lacking_credits == 1 ? " has" : " have",
+                      " no credits, and must set max_held_jobs or send add_credits");
+}
+
 // Pollers without a name are not listed, but their leases show them.
 WaitCause CauseOfWorkers(const WaitFacts& facts) {
   const uint64_t reserved = JobsOfQueueIn(JobState::kReserved, facts);
@@ -326,16 +334,18 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
       absl::StrAppend(&cause.message, ", and ", slowed->name, ClauseOfPace(*slowed));
       cause.remedy = FixedPaceRemedy(facts);
     }
-  } else if (workers.active == 0 && reserved <= workers.abandoned_jobs) {
+  } else if (workers.active == workers.lacking_credits && reserved <= workers.abandoned_jobs) {
     cause.kind = WaitKind::kNoWorker;
-    cause.message = "no worker is taking jobs from the queue";
+    cause.message = "no worker is taking jobs from the queue" + ClauseOfCredits(workers);
     cause.needs_action = true;
   } else {
-    cause.message = workers.active == 0   ? "the queue's workers are"
-                    : workers.active == 1 ? "the queue's only worker is"
+    cause.message = workers.lacking_credits > 0 ? "some workers are"
+                    : workers.active == 0       ? "the queue's workers are"
+                    : workers.active == 1       ? "the queue's only worker is"
                                           : absl::StrCat("all ", workers.active, " workers are");
     cause.message +=
         reserved == 0 ? " busy with other work" : " busy with " + CountOf(reserved, "job");
+    cause.message += ClauseOfCredits(workers);
   }
   if (first.flow.needs_waits != 0) cause.remedy = {};  // holdfast work would not get it
   return cause;

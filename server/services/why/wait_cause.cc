@@ -20,6 +20,7 @@
 #include "queue/tables/outbox.h"
 #include "server/services/why/child_causes.h"
 #include "server/services/why/ready_causes.h"
+#include "server/services/why/repeat_causes.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_facts.h"
 #include "server/services/why/wait_remedies.h"
@@ -73,8 +74,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "workers_too_old",
                                                "descendants",
                                                "pending",
-                                               "group_full"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kGroupFull) + 1);
+                                               "group_full",
+                                               "job_returns"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kJobReturns) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -401,6 +403,7 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
       causes.push_back(CauseOfTransit(lane, facts, may_inspect));
     }
   }
+  AddCausesOfRepeats(facts, &causes);
   AddCauseOfSlowStandby(facts, &causes);
   causes.resize(std::min(causes.size(), kWaitCausesMax));
   return causes;

@@ -61,6 +61,7 @@ enum class WaitKind : uint8_t {
   kDescendants,
   kPending,
   kGroupFull,
+  kJobReturns,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

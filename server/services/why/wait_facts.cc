@@ -26,6 +26,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint32_t kFirstGroupsExamined = 16;
+constexpr uint32_t kReservedJobsExamined = 100;
 constexpr size_t kLaterCallsExamined = 16;
 
 // Whether the child that `parent` awaits, or its result, can be in the lane. `shard`: the parent's.
@@ -168,6 +169,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
     } else if (job.state == JobState::kReady) {
       if (HasGroup(job)) PlanGroups({.queue = queue.name, .name = view.group});
       if (queue.groups->ready == 0) PlanReady(kJobsAheadCountedMax);
+      PlanReserved(queue);
       PlanWorkers(JobId());
     } else if (job.state == JobState::kReserved) {
       PlanWorkers(job.id);
@@ -291,6 +293,7 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
 
   void PlanDetailsOfQueue(const QueueRecord& queue) {
     PlanReady(1);
+    PlanReserved(queue);
     if (queue.flow->suspended > queue.flow->timed) {
       const SetKey after = {.key = SuspendedAreDueAfter(facts_.now).micros(), .id = kJobIdEnd};
       PlanFirst(JobListQuery{.queue = queue.name, .state = JobState::kDelayed, .after = after},
@@ -318,6 +321,17 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
          [this](const JobListResult& result) {
            for (const JobView& view : result.jobs) facts_.ready.push_back(view.job);
          });
+  }
+
+  void PlanReserved(const QueueRecord& queue) {
+    if (queue.push != nullptr) return;
+    const JobListQuery query = {.queue = queue.name,
+                                .state = JobState::kReserved,
+                                .after = {},
+                                .limit = kReservedJobsExamined};
+    PlanAny(query, [this](const JobListResult& result) {
+      for (const JobView& view : result.jobs) facts_.reserved.push_back(view.job);
+    });
   }
 
   template <class Asked>

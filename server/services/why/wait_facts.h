@@ -92,8 +92,9 @@ struct WorkerFacts {
   std::vector<SubscriberWait> subscribers = {};
   std::vector<SubscriberPace> paces = {};  // of all subscribers with a URL
   uint64_t unmatched_jobs = 0;
-  uint32_t knowing_waits = 0;  // of the active workers
-  uint32_t gone = 0;           // workers that have left lately
+  uint32_t knowing_waits = 0;    // of the active workers
+  uint32_t gone = 0;             // workers that have left lately
+  uint32_t lacking_credits = 0;  // of the active workers
 };
 
 struct GroupFacts {
@@ -135,7 +136,8 @@ struct WaitFacts {
   LogTime now = {};
   std::optional<JobView> job = std::nullopt;  // also an outbox entry or a record
   std::optional<QueueRecord> queue = std::nullopt;
-  std::vector<Job> ready = {};  // the first of them
+  std::vector<Job> ready = {};     // the first of them
+  std::vector<Job> reserved = {};  // the first few, for a queue or a ready job
   // Only for a queue.
   std::optional<Job> first_delayed = std::nullopt;
   std::optional<Job> first_suspended = std::nullopt;

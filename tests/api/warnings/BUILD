@@ -25,8 +25,8 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "topics_test",
 ]]
 
-holdfast_python_test(
-    name = "crossings_test",
+[holdfast_python_test(
+    name = name,
     size = "large",
     srcs = [
         "warning_case.py",
@@ -38,6 +38,9 @@ holdfast_python_test(
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
-    main = "crossings_test.py",
+    main = name + ".py",
     tags = ["no-tsan"],
-)
+) for name in [
+    "callers_test",
+    "crossings_test",
+]]

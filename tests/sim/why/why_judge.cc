@@ -90,6 +90,8 @@ void WhyJudge::Judge(const Question& question, const WaitFacts& facts) const {
   if (is_outbox_entry && question.replicas == Replicas::kAny) return;
   WaitModel::Kinds given;
   for (const WaitCause& cause : AllCausesOf(facts)) given.insert(cause.kind);
+  // It comes from the counters of any job in the queue, which the model's versions do not cover.
+  given.erase(WaitKind::kJobReturns);
   const WaitModel::Verdict verdict =
       model_.Explain(question.job, question.workers,
                      {question.asked, std::max(facts.now, question.job.machine->now())});

@@ -40,7 +40,8 @@
 // from memory has "replayed": "true" in ErrorInfo.metadata. An id belongs to the method and to the
 // queue or queues that the request names. If a client uses it again for other content, it gets the
 // answer to the first content, or INVALID_ARGUMENT for the field request_id if that answer has
-// another number of items.
+// another number of items. Outside a slot or a series, an enqueue of other jobs (from feature level
+// 9) and a settlement of other jobs also get the warning request_id_reused.
 //
 // Each shard remembers the ids of its own queues and jobs. A call for jobs of several shards is
 // executed in parts. When it is repeated, the shards that remember the id answer as before, and the

@@ -254,7 +254,9 @@ type DeleteResponse struct {
 	// One for each lease, in the order of the request.
 	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -301,6 +303,13 @@ func (x *DeleteResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *DeleteResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For Release, and a settlement in Work.
@@ -451,7 +460,9 @@ type ReleaseResponse struct {
 	// One for each lease, in the order of the request.
 	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -498,6 +509,13 @@ func (x *ReleaseResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *ReleaseResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For Touch, and a settlement in Work.
@@ -593,7 +611,9 @@ func (x *TouchRequest) GetLog() string {
 type TouchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each lease, in the order of the request.
-	Results       []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -631,6 +651,13 @@ func (*TouchResponse) Descriptor() ([]byte, []int) {
 func (x *TouchResponse) GetResults() []*LeaseResult {
 	if x != nil {
 		return x.Results
+	}
+	return nil
+}
+
+func (x *TouchResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -733,7 +760,9 @@ type BuryResponse struct {
 	// One for each lease, in the order of the request.
 	Results []*LeaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// True if this is the remembered answer to an earlier call with the same request_id.
-	Replayed      bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +809,13 @@ func (x *BuryResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *BuryResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // The result of a Delete, Release, Touch, Bury or Complete for one lease.
@@ -1468,7 +1504,9 @@ type AddStepsResponse struct {
 	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// The job's rows, up to the last one of this call. If that is more than the worker expects,
 	// others have arrived before its own. 0 with an error, and below feature level 8.
-	StepCount     uint32 `protobuf:"varint,3,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	StepCount uint32 `protobuf:"varint,3,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	// Warnings about this call. Set by the server. Empty: none.
+	Warnings      []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1522,6 +1560,13 @@ func (x *AddStepsResponse) GetStepCount() uint32 {
 		return x.StepCount
 	}
 	return 0
+}
+
+func (x *AddStepsResponse) GetWarnings() []*CallWarning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // For ListSteps.
@@ -1987,10 +2032,11 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x1d\n" +
 	"\n" +
 	"allow_late\x18\x06 \x01(\bR\tallowLate\x12+\n" +
-	"\x12request_id_in_slot\x18\a \x01(\bR\x0frequestIdInSlot\"`\n" +
+	"\x12request_id_in_slot\x18\a \x01(\bR\x0frequestIdInSlot\"\x96\x01\n" +
 	"\x0eDeleteResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xa9\x04\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xa9\x04\n" +
 	"\x0eReleaseRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12,\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x18.holdfast.v1.ReleaseModeR\x04mode\x12/\n" +
@@ -2008,19 +2054,21 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"allow_late\x18\n" +
 	" \x01(\bR\tallowLate\x12+\n" +
 	"\x12request_id_in_slot\x18\v \x01(\bR\x0frequestIdInSlotB\v\n" +
-	"\t_priority\"a\n" +
+	"\t_priority\"\x97\x01\n" +
 	"\x0fReleaseResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd2\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xd2\x01\n" +
 	"\fTouchRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12/\n" +
 	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x124\n" +
 	"\bprogress\x18\x03 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12\x1d\n" +
 	"\n" +
 	"allow_late\x18\x04 \x01(\bR\tallowLate\x12\x10\n" +
-	"\x03log\x18\x05 \x01(\tR\x03log\"C\n" +
+	"\x03log\x18\x05 \x01(\tR\x03log\"y\n" +
 	"\rTouchResponse\x122\n" +
-	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\"\xb4\x02\n" +
+	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x124\n" +
+	"\bwarnings\x18\x02 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb4\x02\n" +
 	"\vBuryRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12\x1f\n" +
 	"\bpriority\x18\x02 \x01(\rH\x00R\bpriority\x88\x01\x01\x12\x1d\n" +
@@ -2029,10 +2077,11 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x124\n" +
 	"\afailure\x18\x05 \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\x12+\n" +
 	"\x12request_id_in_slot\x18\x06 \x01(\bR\x0frequestIdInSlotB\v\n" +
-	"\t_priority\"^\n" +
+	"\t_priority\"\x94\x01\n" +
 	"\fBuryResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd6\x02\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xd6\x02\n" +
 	"\vLeaseResult\x12(\n" +
 	"\x05error\x18\x01 \x01(\v2\x12.google.rpc.StatusR\x05error\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.holdfast.v1.JobStateR\x05state\x12F\n" +
@@ -2091,12 +2140,13 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12+\n" +
 	"\x12request_id_in_slot\x18\x05 \x01(\bR\x0frequestIdInSlot\x12.\n" +
 	"\bchildren\x18\x06 \x03(\v2\x12.holdfast.v1.ChildR\bchildren\x12-\n" +
-	"\x06cancel\x18\a \x03(\v2\x15.holdfast.v1.ChildRefR\x06cancel\"\x81\x01\n" +
+	"\x06cancel\x18\a \x03(\v2\x15.holdfast.v1.ChildRefR\x06cancel\"\xb7\x01\n" +
 	"\x10AddStepsResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x12\x1d\n" +
 	"\n" +
-	"step_count\x18\x03 \x01(\rR\tstepCount\"\x81\x01\n" +
+	"step_count\x18\x03 \x01(\rR\tstepCount\x124\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x81\x01\n" +
 	"\x10ListStepsRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\rR\x06offset\x12(\n" +
@@ -2188,14 +2238,14 @@ var file_holdfast_v1_settle_proto_goTypes = []any{
 	(*Lease)(nil),                 // 24: holdfast.v1.Lease
 	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
 	(*WorkResult)(nil),            // 26: holdfast.v1.WorkResult
-	(*FailureReport)(nil),         // 27: holdfast.v1.FailureReport
-	(*JobProgress)(nil),           // 28: holdfast.v1.JobProgress
-	(*status.Status)(nil),         // 29: google.rpc.Status
-	(JobState)(0),                 // 30: holdfast.v1.JobState
-	(*timestamppb.Timestamp)(nil), // 31: google.protobuf.Timestamp
-	(*FollowUp)(nil),              // 32: holdfast.v1.FollowUp
-	(*Step)(nil),                  // 33: holdfast.v1.Step
-	(*CallWarning)(nil),           // 34: holdfast.v1.CallWarning
+	(*CallWarning)(nil),           // 27: holdfast.v1.CallWarning
+	(*FailureReport)(nil),         // 28: holdfast.v1.FailureReport
+	(*JobProgress)(nil),           // 29: holdfast.v1.JobProgress
+	(*status.Status)(nil),         // 30: google.rpc.Status
+	(JobState)(0),                 // 31: holdfast.v1.JobState
+	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
+	(*FollowUp)(nil),              // 33: holdfast.v1.FollowUp
+	(*Step)(nil),                  // 34: holdfast.v1.Step
 	(*JobSpec)(nil),               // 35: holdfast.v1.JobSpec
 	(*JobKey)(nil),                // 36: holdfast.v1.JobKey
 }
@@ -2204,61 +2254,66 @@ var file_holdfast_v1_settle_proto_depIdxs = []int32{
 	25, // 1: holdfast.v1.DeleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
 	26, // 2: holdfast.v1.DeleteRequest.results:type_name -> holdfast.v1.WorkResult
 	10, // 3: holdfast.v1.DeleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	24, // 4: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
-	0,  // 5: holdfast.v1.ReleaseRequest.mode:type_name -> holdfast.v1.ReleaseMode
-	25, // 6: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
-	25, // 7: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	27, // 8: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
-	25, // 9: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
-	25, // 10: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
-	10, // 11: holdfast.v1.ReleaseResponse.results:type_name -> holdfast.v1.LeaseResult
-	24, // 12: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
-	25, // 13: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
-	28, // 14: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
-	10, // 15: holdfast.v1.TouchResponse.results:type_name -> holdfast.v1.LeaseResult
-	24, // 16: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
-	25, // 17: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	27, // 18: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
-	10, // 19: holdfast.v1.BuryResponse.results:type_name -> holdfast.v1.LeaseResult
-	29, // 20: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
-	30, // 21: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
-	31, // 22: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
-	31, // 23: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
-	25, // 24: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
-	24, // 25: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
-	1,  // 26: holdfast.v1.CompleteRequest.mode:type_name -> holdfast.v1.CompleteMode
-	32, // 27: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
-	27, // 28: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
-	25, // 29: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
-	25, // 30: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	26, // 31: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
-	15, // 32: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
-	33, // 33: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
-	12, // 34: holdfast.v1.CompleteRequest.wait:type_name -> holdfast.v1.Wait
-	13, // 35: holdfast.v1.CompleteRequest.cancel:type_name -> holdfast.v1.ChildRef
-	28, // 36: holdfast.v1.CompleteRequest.progress:type_name -> holdfast.v1.JobProgress
-	10, // 37: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
-	34, // 38: holdfast.v1.CompleteResponse.warnings:type_name -> holdfast.v1.CallWarning
-	35, // 39: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
-	24, // 40: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
-	33, // 41: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
-	25, // 42: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	15, // 43: holdfast.v1.AddStepsRequest.children:type_name -> holdfast.v1.Child
-	13, // 44: holdfast.v1.AddStepsRequest.cancel:type_name -> holdfast.v1.ChildRef
-	10, // 45: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
-	33, // 46: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
-	36, // 47: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
-	26, // 48: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
-	25, // 49: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	36, // 50: holdfast.v1.SendMessageRequest.key:type_name -> holdfast.v1.JobKey
-	26, // 51: holdfast.v1.SendMessageRequest.data:type_name -> holdfast.v1.WorkResult
-	35, // 52: holdfast.v1.SendMessageRequest.or_enqueue:type_name -> holdfast.v1.JobSpec
-	25, // 53: holdfast.v1.SendMessageRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	54, // [54:54] is the sub-list for method output_type
-	54, // [54:54] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	27, // 4: holdfast.v1.DeleteResponse.warnings:type_name -> holdfast.v1.CallWarning
+	24, // 5: holdfast.v1.ReleaseRequest.leases:type_name -> holdfast.v1.Lease
+	0,  // 6: holdfast.v1.ReleaseRequest.mode:type_name -> holdfast.v1.ReleaseMode
+	25, // 7: holdfast.v1.ReleaseRequest.delay:type_name -> google.protobuf.Duration
+	25, // 8: holdfast.v1.ReleaseRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	28, // 9: holdfast.v1.ReleaseRequest.failure:type_name -> holdfast.v1.FailureReport
+	25, // 10: holdfast.v1.ReleaseRequest.hold_queue:type_name -> google.protobuf.Duration
+	25, // 11: holdfast.v1.ReleaseRequest.hold_group:type_name -> google.protobuf.Duration
+	10, // 12: holdfast.v1.ReleaseResponse.results:type_name -> holdfast.v1.LeaseResult
+	27, // 13: holdfast.v1.ReleaseResponse.warnings:type_name -> holdfast.v1.CallWarning
+	24, // 14: holdfast.v1.TouchRequest.leases:type_name -> holdfast.v1.Lease
+	25, // 15: holdfast.v1.TouchRequest.lease:type_name -> google.protobuf.Duration
+	29, // 16: holdfast.v1.TouchRequest.progress:type_name -> holdfast.v1.JobProgress
+	10, // 17: holdfast.v1.TouchResponse.results:type_name -> holdfast.v1.LeaseResult
+	27, // 18: holdfast.v1.TouchResponse.warnings:type_name -> holdfast.v1.CallWarning
+	24, // 19: holdfast.v1.BuryRequest.leases:type_name -> holdfast.v1.Lease
+	25, // 20: holdfast.v1.BuryRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	28, // 21: holdfast.v1.BuryRequest.failure:type_name -> holdfast.v1.FailureReport
+	10, // 22: holdfast.v1.BuryResponse.results:type_name -> holdfast.v1.LeaseResult
+	27, // 23: holdfast.v1.BuryResponse.warnings:type_name -> holdfast.v1.CallWarning
+	30, // 24: holdfast.v1.LeaseResult.error:type_name -> google.rpc.Status
+	31, // 25: holdfast.v1.LeaseResult.state:type_name -> holdfast.v1.JobState
+	32, // 26: holdfast.v1.LeaseResult.lease_expire_time:type_name -> google.protobuf.Timestamp
+	32, // 27: holdfast.v1.LeaseResult.ready_time:type_name -> google.protobuf.Timestamp
+	25, // 28: holdfast.v1.LeaseResult.lease_remaining:type_name -> google.protobuf.Duration
+	24, // 29: holdfast.v1.CompleteRequest.lease:type_name -> holdfast.v1.Lease
+	1,  // 30: holdfast.v1.CompleteRequest.mode:type_name -> holdfast.v1.CompleteMode
+	33, // 31: holdfast.v1.CompleteRequest.follow_ups:type_name -> holdfast.v1.FollowUp
+	28, // 32: holdfast.v1.CompleteRequest.failure:type_name -> holdfast.v1.FailureReport
+	25, // 33: holdfast.v1.CompleteRequest.delay:type_name -> google.protobuf.Duration
+	25, // 34: holdfast.v1.CompleteRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	26, // 35: holdfast.v1.CompleteRequest.result:type_name -> holdfast.v1.WorkResult
+	15, // 36: holdfast.v1.CompleteRequest.children:type_name -> holdfast.v1.Child
+	34, // 37: holdfast.v1.CompleteRequest.steps:type_name -> holdfast.v1.Step
+	12, // 38: holdfast.v1.CompleteRequest.wait:type_name -> holdfast.v1.Wait
+	13, // 39: holdfast.v1.CompleteRequest.cancel:type_name -> holdfast.v1.ChildRef
+	29, // 40: holdfast.v1.CompleteRequest.progress:type_name -> holdfast.v1.JobProgress
+	10, // 41: holdfast.v1.CompleteResponse.results:type_name -> holdfast.v1.LeaseResult
+	27, // 42: holdfast.v1.CompleteResponse.warnings:type_name -> holdfast.v1.CallWarning
+	35, // 43: holdfast.v1.Child.job:type_name -> holdfast.v1.JobSpec
+	24, // 44: holdfast.v1.AddStepsRequest.lease:type_name -> holdfast.v1.Lease
+	34, // 45: holdfast.v1.AddStepsRequest.steps:type_name -> holdfast.v1.Step
+	25, // 46: holdfast.v1.AddStepsRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	15, // 47: holdfast.v1.AddStepsRequest.children:type_name -> holdfast.v1.Child
+	13, // 48: holdfast.v1.AddStepsRequest.cancel:type_name -> holdfast.v1.ChildRef
+	10, // 49: holdfast.v1.AddStepsResponse.results:type_name -> holdfast.v1.LeaseResult
+	27, // 50: holdfast.v1.AddStepsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	34, // 51: holdfast.v1.ListStepsResponse.steps:type_name -> holdfast.v1.Step
+	36, // 52: holdfast.v1.FinishJobRequest.key:type_name -> holdfast.v1.JobKey
+	26, // 53: holdfast.v1.FinishJobRequest.result:type_name -> holdfast.v1.WorkResult
+	25, // 54: holdfast.v1.FinishJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	36, // 55: holdfast.v1.SendMessageRequest.key:type_name -> holdfast.v1.JobKey
+	26, // 56: holdfast.v1.SendMessageRequest.data:type_name -> holdfast.v1.WorkResult
+	35, // 57: holdfast.v1.SendMessageRequest.or_enqueue:type_name -> holdfast.v1.JobSpec
+	25, // 58: holdfast.v1.SendMessageRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_settle_proto_init() }

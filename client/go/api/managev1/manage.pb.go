@@ -918,7 +918,10 @@ type Worker struct {
 	// Since when it has reported that it is stuck and should be restarted. Unset: it is not.
 	StuckTime *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=stuck_time,json=stuckTime,proto3" json:"stuck_time,omitempty"`
 	// Whether it has set knows_waits, and so can run every workflow.
-	KnowsWaits    bool `protobuf:"varint,13,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
+	KnowsWaits bool `protobuf:"varint,13,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
+	// True: its Work stream has had neither credits nor jobs for a second, so it gets no jobs. Never
+	// set for Holdfast's libraries, which withhold credits only while they are busy.
+	LacksCredits  bool `protobuf:"varint,14,opt,name=lacks_credits,json=lacksCredits,proto3" json:"lacks_credits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1040,6 +1043,13 @@ func (x *Worker) GetStuckTime() *timestamppb.Timestamp {
 func (x *Worker) GetKnowsWaits() bool {
 	if x != nil {
 		return x.KnowsWaits
+	}
+	return false
+}
+
+func (x *Worker) GetLacksCredits() bool {
+	if x != nil {
+		return x.LacksCredits
 	}
 	return false
 }
@@ -2637,7 +2647,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x13ListWorkersResponse\x124\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1a.holdfast.manage.v1.WorkerR\aworkers\x12\x1c\n" +
 	"\ttruncated\x18\x02 \x01(\bR\ttruncated\x120\n" +
-	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xd6\x04\n" +
+	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xfb\x04\n" +
 	"\x06Worker\x127\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\bidentity\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x17\n" +
@@ -2654,7 +2664,8 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\n" +
 	"stuck_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tstuckTime\x12\x1f\n" +
 	"\vknows_waits\x18\r \x01(\bR\n" +
-	"knowsWaitsB\f\n" +
+	"knowsWaits\x12#\n" +
+	"\rlacks_credits\x18\x0e \x01(\bR\flacksCreditsB\f\n" +
 	"\n" +
 	"_held_jobs\"j\n" +
 	"\x14GroupFailuresRequest\x12\x14\n" +

@@ -53,6 +53,10 @@ var (
 		"The queue has no room for at least one job. Without warnings=error, the HTTP " +
 			"status is 200 although that job is not added. Enqueue it again when workers have" +
 			" made room."}
+	RequestIdReused = Kind{"request_id_reused", true, false,
+		"An earlier call had the same request_id and other content. This is the response " +
+			"to that call, and the new content was ignored. Unless this is a retry, send the " +
+			"call again with a new request_id."}
 	BatchStaysFailed = Kind{"batch_stays_failed", true, true,
 		"The job's batch has already counted it as failed. Even if the job succeeds now, " +
 			"the batch stays failed and sends no on_success. If work waits for the batch's " +
@@ -167,6 +171,18 @@ var (
 	WorkerSkipsDeadLetters = Kind{"worker_skips_dead_letters", true, true,
 		"A job that reaches the worker's max_attempts is buried, and does not go to the " +
 			"dead letter queue. Set the limit on the queue instead (--max-attempts)."}
+	LeaseExpired = Kind{"lease_expired", true, false,
+		"The call came after its lease had expired, so it did not change the job. The " +
+			"expiry counts as a failure, and the job runs again until it has no attempts " +
+			"left. Renew the lease with Touch while the job runs, or ask for a longer one."}
+	ReleaseRepeatsJob = Kind{"release_repeats_job", true, false,
+		"A release without a mode counts no failure, and the job keeps its place. So it " +
+			"comes back at once, never runs out of attempts, and can block the jobs behind " +
+			"it. If the job failed, set the mode RELEASE_MODE_FAIL. To run it later, set a " +
+			"delay."}
+	WorkerWithoutCredits = Kind{"worker_without_credits", true, false,
+		"The Work stream has given no credits, so it gets no jobs. Set max_held_jobs in " +
+			"the subscription, or send add_credits."}
 	BulkRunsAlone = Kind{"bulk_runs_alone", false, false,
 		"Jobs have only one attempt, so the handler for many jobs will get them one at a " +
 			"time. Otherwise, one bad job would bury the others. Allow more attempts, or use " +
@@ -328,6 +344,7 @@ var Kinds = []Kind{
 	DuplicateOfCancelledJob,
 	DuplicateOfRemovedJob,
 	JobRefused,
+	RequestIdReused,
 	BatchStaysFailed,
 	KickDoublesJob,
 	CancelBreaksOrder,
@@ -361,6 +378,9 @@ var Kinds = []Kind{
 	WorkerOnTopic,
 	WorkerRetriesIgnored,
 	WorkerSkipsDeadLetters,
+	LeaseExpired,
+	ReleaseRepeatsJob,
+	WorkerWithoutCredits,
 	BulkRunsAlone,
 	BulkAttemptsUnknown,
 	NoSignalHandler,

@@ -76,6 +76,13 @@ export const WARNING_KINDS = {
       "status is 200 although that job is not added. Enqueue it again when workers have" +
       " made room.",
   },
+  request_id_reused: {
+    fromServer: true,
+    rejectable: false,
+    text: "An earlier call had the same request_id and other content. This is the response " +
+      "to that call, and the new content was ignored. Unless this is a retry, send the " +
+      "call again with a new request_id.",
+  },
   batch_stays_failed: {
     fromServer: true,
     rejectable: true,
@@ -288,6 +295,27 @@ export const WARNING_KINDS = {
     rejectable: true,
     text: "A job that reaches the worker's max_attempts is buried, and does not go to the " +
       "dead letter queue. Set the limit on the queue instead (--max-attempts).",
+  },
+  lease_expired: {
+    fromServer: true,
+    rejectable: false,
+    text: "The call came after its lease had expired, so it did not change the job. The " +
+      "expiry counts as a failure, and the job runs again until it has no attempts " +
+      "left. Renew the lease with Touch while the job runs, or ask for a longer one.",
+  },
+  release_repeats_job: {
+    fromServer: true,
+    rejectable: false,
+    text: "A release without a mode counts no failure, and the job keeps its place. So it " +
+      "comes back at once, never runs out of attempts, and can block the jobs behind " +
+      "it. If the job failed, set the mode RELEASE_MODE_FAIL. To run it later, set a " +
+      "delay.",
+  },
+  worker_without_credits: {
+    fromServer: true,
+    rejectable: false,
+    text: "The Work stream has given no credits, so it gets no jobs. Set max_held_jobs in " +
+      "the subscription, or send add_credits.",
   },
   bulk_runs_alone: {
     fromServer: false,

@@ -31,6 +31,8 @@ namespace {
 
 constexpr size_t kWorkerRoundsMax = 64;
 constexpr size_t kWorkerListBytesMax = 3 << 20;
+// A worker's next credits may still be in transit.
+constexpr absl::Duration kCreditsAreLackingAfter = absl::Seconds(1);
 
 void FillWorkerIdentity(const WorkerRow& row, v1::WorkerIdentity* out) {
   out->set_name(row.name);
@@ -53,6 +55,9 @@ void FillWorker(const WorkerRow& row, NodeId node, manage::v1::Worker* out) {
     out->set_held_jobs(static_cast<uint32_t>(row.held_jobs));
   if (row.held_jobs > 0) FillWallTime(row.busy_since, out->mutable_busy_time());
   out->set_knows_waits(row.knows_waits);
+  out->set_lacks_credits(row.lacks_credits_since.has_value() &&
+                         MonotonicTime::Now() - *row.lacks_credits_since >=
+                             kCreditsAreLackingAfter);
   out->set_abandoned_handlers(row.abandoned_handlers);
   if (row.stuck_since.has_value()) FillWallTime(*row.stuck_since, out->mutable_stuck_time());
 }
@@ -84,6 +89,7 @@ void AddWorkerFacts(const manage::v1::ListNodeWorkersResponse& answer, WorkerFac
     if (worker.state() == manage::v1::WORKER_STATE_ACTIVE) {
       ++facts->active;
       if (worker.knows_waits()) ++facts->knowing_waits;
+      if (worker.lacks_credits()) ++facts->lacking_credits;
     } else {
       ++facts->gone;
       facts->abandoned_jobs += worker.held_jobs();

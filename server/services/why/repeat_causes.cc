@@ -1,0 +1,73 @@
+#include "server/services/why/repeat_causes.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "queue/model/job.h"
+#include "server/services/why/wait_words.h"
+
+namespace holdfast {
+namespace {
+
+// Workers that stop release their jobs too, but not so often.
+constexpr int64_t kReturnsToReport = 10;
+
+// Releases without a failure. 0 if the job was last given a delay, because it may be snoozing.
+int64_t PlainReturnsOf(const Job& job) {
+  if (job.delay != LogDuration()) return 0;
+  const int64_t ended = int64_t{job.attempts} - (job.state == JobState::kReserved ? 1 : 0);
+  return std::min<int64_t>(job.releases, ended - job.failures - job.losses);
+}
+
+// nullptr unless the subject, a reserved job or the next ready one keeps coming back.
+const Job* FindReturningJob(const WaitFacts& facts) {
+  const auto returns = [](const Job& job) {
+    return (job.state == JobState::kReady || job.state == JobState::kReserved) &&
+           PlainReturnsOf(job) >= kReturnsToReport;
+  };
+  if (facts.job.has_value() && returns(facts.job->job)) return &facts.job->job;
+  if (!facts.ready.empty() && returns(facts.ready.front())) return &facts.ready.front();
+  const auto found = std::ranges::find_if(facts.reserved, returns);
+  return found == facts.reserved.end() ? nullptr : &*found;
+}
+
+void AddExpiredLeases(const Job& job, std::vector<WaitCause>* causes) {
+  if (job.timeouts == 0 || job.failures == 0) return;
+  for (WaitCause& cause : *causes) {
+    const bool follows_expiry = cause.kind == WaitKind::kBackoff ||
+                                cause.kind == WaitKind::kBuried || cause.kind == WaitKind::kRunning;
+    if (cause.job != job.id || !follows_expiry) continue;
+    absl::StrAppend(&cause.message, ". The lease of job ", job.id.value(), " has expired ",
+                    CountOf(job.timeouts, "time"),
+                    ", because a worker died or did not renew it in time");
+  }
+}
+
+}  // namespace
+
+void AddCausesOfRepeats(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  if (!facts.queue.has_value() || facts.queue->push != nullptr) return;
+  if (facts.job.has_value()) AddExpiredLeases(facts.job->job, causes);
+  if (facts.first_delayed.has_value()) AddExpiredLeases(*facts.first_delayed, causes);
+  if (facts.first_buried.has_value()) AddExpiredLeases(*facts.first_buried, causes);
+  const Job* const job = FindReturningJob(facts);
+  if (job == nullptr) return;
+  // Another worker would only take its turn with the same job.
+  const auto explained = std::ranges::find_if(*causes, [](const WaitCause& cause) {
+    return cause.kind == WaitKind::kWorkersBusy || cause.kind == WaitKind::kNoWorker ||
+           cause.kind == WaitKind::kRunning;
+  });
+  causes->insert(explained,
+                 {.kind = WaitKind::kJobReturns,
+                  .message = absl::StrCat(
+                      "job ", job->id.value(), " keeps coming back: workers have released it ",
+                      PlainReturnsOf(*job),
+                      " times without a failure or a delay. If it fails, they must release "
+                      "it with RELEASE_MODE_FAIL"),
+                  .job = job->id});
+}
+
+}  // namespace holdfast
