@@ -169,6 +169,8 @@ inline constexpr FeatureLevel kLevelOfGroupCaps(8);
 inline constexpr FeatureLevel kLevelOfEdits(8);
 // Leases can be abandoned (lost_jobs.h), and a holder can be notified through the log.
 inline constexpr FeatureLevel kLevelOfSlots(9);
+// A request id remembers which jobs it has enqueued (RequestRow::content).
+inline constexpr FeatureLevel kLevelOfRequestContents(9);
 
 }  // namespace holdfast
 

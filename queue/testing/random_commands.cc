@@ -233,6 +233,8 @@ class Generator {
         command.request.sequence = std::exchange(command.request.digest_low, 41);
       } else if (level7_ && command.request.digest_low > 34) {
         command.request.slot = {2, command.request.digest_high, command.request.digest_low - 34};
+      } else if (level8_ && has_level9_ && enqueue != nullptr) {
+        command.request.digest_low = 11;  // so that enqueues reuse their ids
       }
     } else if (dice < 11 && last_session_ != 0) {
       const uint64_t newest = last_session_ + (prng_.Chance(1, 20) ? 1 : 0);

@@ -114,8 +114,10 @@ grpc::Status ReserveStream::Open(const rpc::Received& received) {
       [this](const EndedLease& notice) { Post([this, notice] { Hear(notice); }); },
       EndsHeard::kSlots);
   if (environment_->workers != nullptr) {
-    presence_ = environment_->workers->Arrive(
-        {.address = call_->connection().peer, .queues = queues_, .holder = holder_});
+    presence_ = environment_->workers->Arrive({.address = call_->connection().peer,
+                                               .queues = queues_,
+                                               .holder = holder_,
+                                               .version = "basic API"});
   }
   CheckQueues();
   return grpc::Status::OK;
