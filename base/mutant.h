@@ -377,6 +377,10 @@ enum class Mutant : uint16_t {
   // Abandoned leases.
   kAbandonedJobBuried,  // a worker that leaves buries a job that it may never have seen
   kAbandonLengthens,    // an abandoned lease gets the whole grace, even if it had less left
+  // Reports of leases.
+  kReportTakesBackReceived,  // a job that its worker has goes to another worker
+  kReportLeavesHolderOpen,   // the lost jobs wait for their leases, and more can follow
+  kReportCountsAttempt,      // a job that never arrived keeps its attempt
   kCount,
 };
 

@@ -272,6 +272,7 @@ TEST_F(ClientTest, SaysWhatIsWrongWithItsEndpoint) {
 // Client::Call repeats all of them when an answer is lost.
 TEST(Methods, HaveARequestIdOrMayBeRepeated) {
   const std::set<std::string> harmless = {"Touch",
+                                          "ReportLeases",
                                           "PauseQueue",
                                           "ResumeQueue",
                                           "UpdateQueue",

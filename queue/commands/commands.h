@@ -33,6 +33,7 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine);
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine);
 Outcome Execute(const AbandonCommand& command, MachineParts* machine);
 Outcome Execute(const NotifyHolderCommand& command, MachineParts* machine);
+Outcome Execute(const ReportCommand& command, MachineParts* machine);
 // kick.cc
 Outcome Execute(const KickCommand& command, MachineParts* machine);
 Outcome Execute(const KickJobsCommand& command, MachineParts* machine);
@@ -135,9 +136,6 @@ OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueS
 OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machine);
 // Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
-// Takes back the attempt and the rate tokens of a hand-out that reached nobody.
-// REQUIRES: the job is unlinked and still reserved.
-void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine);
 // kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
 // Follow-ups for the queue `exempt` need no room.
 OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine,

@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands/back_places.h"
+#include "queue/model/group_rules.h"
+#include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
 #include "queue/model/job_views.h"
 #include "queue/model/lost_jobs.h"
@@ -152,6 +154,23 @@ void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
   Link(queue, node);
 }
 
+void Lifecycle::RefundHandOut(QueueState* queue, Job* job) {
+  // A kick may have reset the attempts since the reserve, but never the reserves.
+  if (job->attempts > 0 && !MutantIs(Mutant::kUndeliveredCountsAttempt)) --job->attempts;
+  if (job->reserves > 0) --job->reserves;
+  if (job->reserves == 0) job->first_started = LogTime();
+  job->started = LogTime();
+  if (globals_->level() < kLevelOfExactReturns || MutantIs(Mutant::kRenewalMovesCharge)) {
+    // This takes a renewal of the lease for the time of the grant.
+    ReturnToken(job->due + (LogDuration() - job->current_lease), &queue->record);
+  } else if (job->charged != LogTime()) {
+    ReturnToken(job->charged, &queue->record);
+  }
+  if (HasGroup(*job) && job->charged != LogTime()) {
+    ReturnGroupToken(queue->record.options, job->charged, &groups_->Change(queue, job->group));
+  }
+}
+
 void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
   Job& job = node->job;
   const int undelivered = std::min<int>(job.undelivered + 1, kUndeliveredMax);
@@ -293,6 +312,12 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
 void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   if (node->job.is_cancelled) return EndCancelled(queue, node);
   notices_->NoteEnded(node->job, EndedLease::Why::kHolderClosed);
+  // Only a report closes such a holder, and it has moved the jobs that arrived.
+  if (node->job.holder.is_reportable() && !MutantIs(Mutant::kReportCountsAttempt)) {
+    Unlink(queue, node);
+    RefundHandOut(queue, &node->job);
+    return MakeReadyUndelivered(queue, node);
+  }
   HolderRow holder;
   CHECK(tables_->holders.FindRow(node->job.holder, &holder));
   Unlink(queue, node);

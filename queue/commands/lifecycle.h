@@ -109,6 +109,10 @@ class Lifecycle {
     if (HoldsKeyInReserve(*job)) FreeKey(queue, job);
   }
 
+  // Takes back the attempt and the rate tokens of a hand-out that reached nobody.
+  // REQUIRES: the job is unlinked and still reserved.
+  void RefundHandOut(QueueState* queue, Job* job);
+
   // --- These take an unlinked job, give it its new state and link it.
   void MakeReady(QueueState* queue, JobNode* node);
   // The same after a refunded hand-out, whose token does not become the latest (IsLatestToken).
@@ -130,7 +134,8 @@ class Lifecycle {
   void EndCancelled(QueueState* queue, JobNode* node);
   // Its lease has expired, which counts as a failure, except after PushStep::kAwait.
   void ExpireLease(QueueState* queue, JobNode* node);
-  // Its holder is closed: it is ready again, unless its client was lost once too often.
+  // Its holder is closed: it is ready again, unless its client was lost once too often. After a
+  // report, it returns as undelivered.
   void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
   // Its ttl has ended: finished or buried, as the queue's options say. A record is deleted.
   void ExpireJob(QueueState* queue, JobNode* node);

@@ -142,13 +142,9 @@ void NeedFor(const SettlePendingCommand& command, LogTime now, const MachinePart
   for (const LeaseRef& named : command.leases) NeedRelease(named.job, now, machine, needs);
 }
 
-void NeedFor(const AbandonCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
-  NeedLeases(command.leases, machine, needs);
-}
-
-void NeedFor(const NotifyHolderCommand& command, LogTime, const MachineParts& machine,
-             Needs* needs) {
-  NeedLeases(command.leases, machine, needs);
+void NeedFor(const ReportCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  if (machine.tables.holders.IsClosed(command.holder)) return;
+  for (const LeaseRef& lease : command.received) NeedJob(lease.job, machine, needs);
 }
 
 void NeedFor(const TickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {

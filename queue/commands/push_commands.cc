@@ -135,7 +135,7 @@ void EndPushLease(const SettlePushCommand& command, QueueState* queue, JobNode* 
   const LogTime started = StartOfLease(job);
   if (command.is_unsent) {
     if (MustStayReservedOnce(command, *queue, job, *machine)) ++job.reserves;
-    RefundHandOut(queue, &job, machine);
+    machine->lifecycle.RefundHandOut(queue, &job);
     job.charged = LogTime();
     machine->tables.queues.Wake(queue);  // another job may take the token
   }

@@ -237,30 +237,12 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine) {
   return SettleEach(command.leases, LeaseRule::kValid, machine, bury);
 }
 
-void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine) {
-  // A kick may have reset the attempts since the reserve, but never the reserves.
-  if (job->attempts > 0 && !MutantIs(Mutant::kUndeliveredCountsAttempt)) --job->attempts;
-  if (job->reserves > 0) --job->reserves;
-  if (job->reserves == 0) job->first_started = LogTime();
-  job->started = LogTime();
-  if (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kRenewalMovesCharge)) {
-    // This takes a renewal of the lease for the time of the grant.
-    ReturnToken(job->due + (LogDuration() - job->current_lease), &queue->record);
-  } else if (job->charged != LogTime()) {
-    ReturnToken(job->charged, &queue->record);
-  }
-  if (HasGroup(*job) && job->charged != LogTime()) {
-    ReturnGroupToken(queue->record.options, job->charged,
-                     &machine->groups.Change(queue, job->group));
-  }
-}
-
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   const auto give_back = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t) {
     machine->notices.NoteSettled(node->job);
     lifecycle.Unlink(queue, node);
-    RefundHandOut(queue, &node->job, machine);
+    lifecycle.RefundHandOut(queue, &node->job);
     lifecycle.MakeReadyUndelivered(queue, node);
     item->state = node->job.state;
   };
@@ -285,28 +267,6 @@ Outcome Execute(const AbandonCommand& command, MachineParts* machine) {
   Outcome outcome = UseEachLease(command.leases, LeaseRule::kValid, machine, abandon);
   // Notes how many jobs on their last try were left together.
   for (const Holder& holder : holders) machine->tables.holders.Close(holder, HolderEnd::kLeft);
-  return outcome;
-}
-
-Outcome Execute(const NotifyHolderCommand& command, MachineParts* machine) {
-  if (command.leases.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
-  Outcome outcome;
-  for (const LeaseRef& lease : command.leases) {
-    outcome.items.push_back({.job = lease.job, .due = {}});
-    QueueState* queue = nullptr;
-    JobNode* node = nullptr;
-    if (command.holder.none()) {
-      if (FindLease(lease, *machine, &queue, &node) != OutcomeCode::kOk) continue;
-      machine->notices.NoteEnded(node->job, EndedLease::Why::kLast);
-      continue;
-    }
-    // Ignores the scope, so that no caller can end the care for another tenant's running job.
-    node = machine->tables.jobs.Find(lease.job);
-    const bool runs = node != nullptr && node->job.state == JobState::kReserved &&
-                      node->job.token == lease.token && machine->now() < node->job.due &&
-                      machine->tables.queues.FindOwner(node->job) != nullptr;
-    if (!runs) machine->notices.NoteSettledLate(lease.job, lease.token, command.holder);
-  }
   return outcome;
 }
 

@@ -763,18 +763,31 @@ struct NotifyHolderCommand {
   Holder holder = {};
 };
 
+inline constexpr size_t kReportedLeasesMax = 50'000;
+
+// The holder's worker has received only these leases. They move to Holder::Kept, and stay as they
+// are. The holder closes, and its other jobs return as undelivered when they are collected. A
+// repeat changes nothing. REQUIRES: holder.is_reportable(), else kInvalidArgument.
+struct ReportCommand {
+  std::string_view queue = {};  // any queue of the shard; only for routing
+  Holder holder = {};
+  std::vector<LeaseRef> received = {};  // those of other holders are ignored
+};
+
 // Each of them has a row in command_traits.h.
-using CommandBody = std::variant<
-    EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
-    ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
-    KickJobsCommand, PauseQueueCommand, PurgeQueueCommand, PutQueueOptionsCommand,
-    DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand, OpenSessionCommand,
-    CloseSessionCommand, PutSettingsCommand, PutClusterRecordCommand, RaiseLevelCommand,
-    MarkStateCommand, PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
-    DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
-    AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
-    ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
-    CancelChildrenCommand, SendCommand, SettlePendingCommand, AbandonCommand, NotifyHolderCommand>;
+using CommandBody =
+    std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
+                 ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
+                 KickJobsCommand, PauseQueueCommand, PurgeQueueCommand, PutQueueOptionsCommand,
+                 DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand,
+                 OpenSessionCommand, CloseSessionCommand, PutSettingsCommand,
+                 PutClusterRecordCommand, RaiseLevelCommand, MarkStateCommand,
+                 PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
+                 DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
+                 AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
+                 ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
+                 CancelChildrenCommand, SendCommand, SettlePendingCommand, AbandonCommand,
+                 NotifyHolderCommand, ReportCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

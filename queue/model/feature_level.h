@@ -171,6 +171,8 @@ inline constexpr FeatureLevel kLevelOfEdits(8);
 inline constexpr FeatureLevel kLevelOfSlots(9);
 // A request id remembers which jobs it has enqueued (RequestRow::content).
 inline constexpr FeatureLevel kLevelOfRequestContents(9);
+// A worker can report which jobs of a broken stream it has received (ReportCommand).
+inline constexpr FeatureLevel kLevelOfReports(9);
 
 }  // namespace holdfast
 

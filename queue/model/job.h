@@ -51,7 +51,7 @@ inline constexpr uint64_t kNeverLost = uint64_t{1} << 62;
 struct Holder {
   NodeId node;
   uint64_t incarnation = 0;  // rises with each start of the node, and when it was judged lost
-  uint64_t n = 0;            // rises with each holder of an incarnation
+  uint64_t n = 0;            // distinct within an incarnation. Its high bits are flags
 
   bool none() const { return node == NodeId(); }
   auto operator<=>(const Holder&) const = default;
@@ -64,6 +64,17 @@ struct Holder {
   Holder Abandoned() const { return {node, incarnation, n | kAbandoned}; }
   bool is_abandoned() const { return (n & kAbandoned) != 0; }
 
+  // The number of a holder whose worker may report its leases (ReportCommand). It comes from the
+  // digest of the stream's secret, so that any node can check a report.
+  static constexpr uint64_t ReportableNumber(uint64_t digest) {
+    return kReportable | digest % kReportable;
+  }
+  bool is_reportable() const {
+    return outlives_node() && (n & (kAbandoned | kKept | kReportable)) == kReportable;
+  }
+  // The holder that takes over this one's reported leases. Nobody listens to it.
+  Holder Kept() const { return {node, incarnation, n | kKept}; }
+
   // True if its leases continue when its node is lost.
   bool outlives_node() const { return incarnation >= kNeverLost; }
   // The incarnation of such holders. `start` counts the node's starts.
@@ -72,6 +83,8 @@ struct Holder {
  private:
   static constexpr uint64_t kHearsAllEnds = uint64_t{1} << 62;
   static constexpr uint64_t kAbandoned = uint64_t{1} << 61;
+  static constexpr uint64_t kKept = uint64_t{1} << 60;
+  static constexpr uint64_t kReportable = uint64_t{1} << 59;
 };
 // A node, and which incarnation of it.
 struct NodeRun {

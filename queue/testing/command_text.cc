@@ -162,6 +162,10 @@ std::string Text(const AbandonCommand& c) {
 std::string Text(const NotifyHolderCommand& c) {
   return "notify" + LeasesText(c.leases) + WordIf(!c.holder.none(), "holder", HolderText(c.holder));
 }
+std::string Text(const ReportCommand& c) {
+  return "report" + LeasesText(LeaseRefs(c.received.begin(), c.received.end())) +
+         " holder=" + HolderText(c.holder);
+}
 std::string Text(const NodeLostCommand& c) {
   return "node-lost " + std::to_string(c.node.value()) +
          " incarnation=" + std::to_string(c.incarnation);
@@ -480,6 +484,11 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
   if (verb == "notify") {
     return NotifyHolderCommand{words->Leases(),
                                words->ToHolder(words->Named("holder").value_or("none"))};
+  }
+  if (verb == "report") {
+    const LeaseRefs leases = words->Leases();
+    const Holder holder = words->ToHolder(words->Named("holder").value_or("none"));
+    return ReportCommand{.holder = holder, .received = {leases.begin(), leases.end()}};
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};
   for (const auto action :

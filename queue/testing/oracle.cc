@@ -244,6 +244,10 @@ void Oracle::Record(const Job& job, FailureCause cause, const FailureText& text)
 }
 
 void Oracle::Return(Job* job) {
+  if (job->holder.is_reportable()) {
+    Use("unreported job is undelivered");
+    return GiveBack(job);
+  }
   SpendKey(job);
   const auto lost = lost_holders_.find(job->holder);
   LogDuration delay;

@@ -177,6 +177,7 @@ class Oracle {
   Outcome Do(const ReturnUndeliveredCommand& command);
   Outcome Do(const AbandonCommand& command);
   Outcome Do(const NotifyHolderCommand& command);
+  Outcome Do(const ReportCommand& command);
   Outcome Do(const KickCommand& command);
   Outcome Do(const KickJobsCommand& command);
   Outcome Do(const PauseQueueCommand& command);

@@ -323,7 +323,11 @@ class Generator {
     if (prng_.Chance(1, 3)) return Holder();
     const NodeId node(prng_.Between(1, 2));
     const uint64_t incarnation = incarnation_ - prng_.Below(2);
-    return {node, incarnation, NumberOfHolder(holder_base_ + prng_.Below(holders_))};
+    const uint64_t n = holder_base_ + prng_.Below(holders_);
+    if (level8_ && has_level9_ && n % 3 == 0) {
+      return {node, Holder::OutlivingIncarnation(1), Holder::ReportableNumber(n)};
+    }
+    return {node, incarnation, NumberOfHolder(n)};
   }
   // Every second one hears all ends.
   static uint64_t NumberOfHolder(uint64_t n) {
@@ -692,6 +696,11 @@ class Generator {
     }
     // Holders are never reused, so that there are living ones later.
     if (prng_.Chance(2, 3)) holder_base_ += holders_;
+    if (holder.is_reportable() && expiring_ == Expiring::kPromptly) {
+      ReportCommand report = {.holder = holder};
+      for (int i = 0; i < 8; ++i) report.received.push_back(DrawLease());
+      return report;
+    }
     // What a purge has ended counts as held until it is collected.
     const bool lost = expiring_ == Expiring::kPromptly && prng_.Chance(2, 3);
     return CloseHolderCommand{holder, lost ? HolderEnd::kLost : HolderEnd::kOrderly};

@@ -66,8 +66,9 @@ class ConfinedEngine final : public Engine {
 
   void CancelReserve(ReserveId id) override { options_.engine->CancelReserve(id); }
   void CancelWait(WaitId id) override { options_.engine->CancelWait(id); }
-  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) override {
-    return options_.engine->OpenHolder(leases, std::move(ended), heard);
+  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard,
+                    StreamDigest digest) override {
+    return options_.engine->OpenHolder(leases, std::move(ended), heard, digest);
   }
   void CloseHolder(Holder holder, LeasesAtClose leases) override {
     options_.engine->CloseHolder(holder, leases);

@@ -505,6 +505,9 @@ enum class EndsHeard : uint8_t {
   kSlots = 2,      // also the notices of a NotifyHolderCommand
 };
 
+// The digest of a stream's secret, for Holder::ReportableNumber. 0: it cannot be reported.
+using StreamDigest = StrongInt<struct StreamDigestTag, uint64_t>;
+
 struct EngineInfo {
   NodeId node;
   DiskId disk;
@@ -567,7 +570,7 @@ class Engine {
   // It must not call CloseHolder. It may be called before the reserve that granted the lease is
   // answered, and not at all for what this node's replica skips by taking over a snapshot.
   virtual Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended,
-                            EndsHeard heard = EndsHeard::kUnsettled) = 0;
+                            EndsHeard heard = EndsHeard::kUnsettled, StreamDigest digest = {}) = 0;
   // kRelease and kLose are tried again every second, for a minute, while a bound of the node or the
   // lack of a leader is in their way.
   virtual void CloseHolder(Holder holder, LeasesAtClose leases) = 0;

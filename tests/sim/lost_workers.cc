@@ -49,7 +49,9 @@ void LostWorkers::Reserve(const TryPtr& one, std::function<void()> then) {
   Engine* const engine = engine_();
   if (engine == nullptr) return;
   // Its leases outlive its node, so nothing but its own end returns the jobs.
-  one->holder = engine->OpenHolder(LeasesAtClose::kExpire, [](const EndedLease&) {});
+  const StreamDigest digest(one->ending == Ending::kReported ? ++streams_ : 0);
+  one->holder = engine->OpenHolder(
+      LeasesAtClose::kExpire, [](const EndedLease&) {}, EndsHeard::kUnsettled, digest);
   ReserveRequest request;
   request.queues = {one->queue};
   request.max = one->jobs;
@@ -74,6 +76,7 @@ void LostWorkers::Lose(uint32_t jobs) {
       FailTogether();
       LetExpire(one->jobs, tries_ % 3 == 0 ? Ending::kTimedOut : Ending::kLeft);
       LetExpire(one->jobs, Ending::kAbandoned);
+      LoseHandOuts(static_cast<uint32_t>(tries_ % 3));
     });
   });
 }
@@ -130,6 +133,62 @@ void LostWorkers::Judge(const Job& job, const TryPtr& one) {
                    one->ending == Ending::kTimedOut ? " buried after a worker timed out with "
                                                     : " buried after a worker vanished with ",
                    one->jobs, " jobs"));
+}
+
+void LostWorkers::LoseHandOuts(uint32_t received) {
+  auto one = std::make_shared<Try>();
+  one->jobs = received + 2;
+  one->ending = Ending::kReported;
+  RetryPolicy retry;
+  retry.max_attempts = 1;
+  Begin(retry, one, [this, one, received] { Report(one, received, 2); });
+}
+
+void LostWorkers::Report(const TryPtr& one, uint32_t received, int times) {
+  timeline_->After(SimTime{kLookEvery.count() * static_cast<int64_t>(tries_ % 20)}, [=, this] {
+    const ReportCommand report = {
+        one->queue, one->holder, {one->leases.begin(), one->leases.begin() + received}};
+    Do(report, [=, this](const ExecuteResult&) {
+      if (times > 1) return Report(one, received, times - 1);
+      Engine* const engine = engine_();
+      if (engine == nullptr) return;
+      ReserveRequest late;
+      late.queues = {one->queue};
+      late.holder = one->holder;
+      engine->Reserve(std::move(late), [=, this](const ExecuteResult& result) {
+        if (!result.outcome.grants.empty()) {
+          checker_->Fail("a reported stream gets no job", "a late reserve leased one");
+        }
+        JudgeReport(one, received);
+      });
+    });
+  });
+}
+
+void LostWorkers::JudgeReport(const TryPtr& one, uint32_t received) {
+  Engine* const engine = engine_();
+  if (engine == nullptr) return;
+  // The touch shows whose lease is valid, and the late rule brings the other jobs up to date.
+  const TouchCommand touch = {
+      .leases = {one->leases.begin(), one->leases.end()}, .lease = {}, .rule = LeaseRule::kLatest};
+  const auto judge = [=, this](const ExecuteResult& result) {
+    for (size_t i = 0; i < result.outcome.items.size(); ++i) {
+      const ItemOutcome& item = result.outcome.items[i];
+      if ((item.code == OutcomeCode::kOk) == (i < received)) continue;
+      checker_->Fail(
+          "a report keeps exactly the received leases",
+          absl::StrCat("job ", item.job.value(), i < received ? " lost" : " kept", " its lease"));
+    }
+    Engine* const reader = engine_();
+    if (reader == nullptr || result.outcome.items.empty()) return;
+    reader->Ask(JobQuery{one->leases.back().job}, [this](const JobResult& found) {
+      const Job job = found.jobs.empty() ? Job() : found.jobs[0].job;
+      if (job.state == JobState::kReady && job.attempts + job.failures + job.losses == 0) return;
+      checker_->Fail("a job that never arrived leaves no trace",
+                     absl::StrCat("job ", job.id.value(), " has ", job.attempts, " attempts"));
+    });
+  };
+  engine->Execute({.request = {}, .body = touch}, judge, kNoClient);
 }
 
 void LostWorkers::FailTogether() {

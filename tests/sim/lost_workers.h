@@ -35,7 +35,7 @@ class LostWorkers {
   void Lose(uint32_t jobs);
 
  private:
-  enum class Ending : uint8_t { kLost, kLeft, kTimedOut, kAbandoned };
+  enum class Ending : uint8_t { kLost, kLeft, kTimedOut, kAbandoned, kReported };
   struct Try {
     Ending ending = Ending::kLost;
     std::string queue;
@@ -56,6 +56,11 @@ class LostWorkers {
   void Abandon(const TryPtr& one);
   void LookLater(const TryPtr& one);
   void Judge(const Job& job, const TryPtr& one);
+  // Only the first of a stream's jobs arrive, and its worker reports them after a while, twice. A
+  // reserve of the old stream comes even later, as from a node that was frozen.
+  void LoseHandOuts(uint32_t received);
+  void Report(const TryPtr& one, uint32_t received, int times);
+  void JudgeReport(const TryPtr& one, uint32_t received);
   // Jobs that fail together must not come back together.
   void FailTogether();
 
@@ -63,6 +68,7 @@ class LostWorkers {
   RaftChecker* const checker_;
   const EngineOfLeader engine_;
   uint64_t tries_ = 0;
+  uint64_t streams_ = 0;
 };
 
 }  // namespace holdfast::sim

@@ -34,7 +34,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kNotifyHolder));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kReport));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -325,6 +325,16 @@ void PutBody(std::string* out, const NotifyHolderCommand& body) {
 }
 bool ReadBody(ByteReader* in, NotifyHolderCommand* body) {
   return Read(in, &body->holder) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const ReportCommand& body) {
+  PutBytes(out, body.queue);
+  Put(out, body.holder);
+  PutLeases(out, body.received, kReportedLeasesMax);
+}
+bool ReadBody(ByteReader* in, ReportCommand* body) {
+  return in->Bytes(&body->queue) && Read(in, &body->holder) &&
+         ReadLeases(in, &body->received, kReportedLeasesMax);
 }
 
 void PutBody(std::string* out, const KickCommand& body) {

@@ -76,6 +76,7 @@ enum class CommandKind : uint8_t {
   kSettlePending = 43,
   kAbandon = 44,
   kNotifyHolder = 45,
+  kReport = 46,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.

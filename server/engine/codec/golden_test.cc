@@ -682,6 +682,7 @@ Lines SlotCommands() {
   const Holder holder = {NodeId(1), 17, 400};
   return {
       {"command.abandon", EncodeCommand({{}, AbandonCommand{leases, LogDuration::Seconds(30)}})},
+      {"command.report", EncodeCommand({{}, ReportCommand{"mail", holder, {leases.front()}}})},
       {"command.notify_last", EncodeCommand({{}, NotifyHolderCommand{leases}})},
       {"command.notify_late", EncodeCommand({{}, NotifyHolderCommand{leases, holder}})}};
 }

@@ -16,17 +16,19 @@
 
 namespace holdfast {
 
-inline void PutLeases(std::string* out, const LeaseRefs& leases) {
-  CHECK_LE(leases.size(), kItemsPerCommandMax);
+template <class Leases>
+void PutLeases(std::string* out, const Leases& leases, size_t max = kItemsPerCommandMax) {
+  CHECK_LE(leases.size(), max);
   field_codec::Put(out, leases.size());
   for (const LeaseRef& lease : leases) {
     field_codec::Put(out, lease.job);
     field_codec::Put(out, lease.token);
   }
 }
-inline bool ReadLeases(ByteReader* in, LeaseRefs* leases) {
+template <class Leases>
+bool ReadLeases(ByteReader* in, Leases* leases, size_t max = kItemsPerCommandMax) {
   uint64_t count = 0;
-  if (!field_codec::ReadCount(in, kItemsPerCommandMax, 2, &count)) return false;
+  if (!field_codec::ReadCount(in, max, 2, &count)) return false;
   leases->resize(count);
   for (LeaseRef& lease : *leases) {
     if (!field_codec::Read(in, &lease.job) || !field_codec::Read(in, &lease.token)) return false;

@@ -590,8 +590,9 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
   }
 }
 
-Holder Router::OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) {
-  const Holder holder = holders_->Open(leases, std::move(ended), heard);
+Holder Router::OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard,
+                          StreamDigest digest) {
+  const Holder holder = holders_->Open(leases, std::move(ended), heard, digest);
   holder_shards_.Open(holder);
   return holder;
 }

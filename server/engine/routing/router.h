@@ -51,7 +51,7 @@ class Router final : public Engine {
   WaitId WaitForJob(JobWait wait, QueryDone done) override;
   void CancelWait(WaitId id) override;
   Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended,
-                    EndsHeard heard = EndsHeard::kUnsettled) override;
+                    EndsHeard heard = EndsHeard::kUnsettled, StreamDigest digest = {}) override;
   void CloseHolder(Holder holder, LeasesAtClose leases) override;
   EngineInfo Info() const override;
 

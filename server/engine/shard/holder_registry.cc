@@ -4,7 +4,8 @@
 
 namespace holdfast {
 
-Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) {
+Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard,
+                            StreamDigest digest) {
   auto listener = std::make_shared<Listener>();
   listener->hears_slots = heard == EndsHeard::kSlots;
   {
@@ -15,6 +16,7 @@ Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard 
   const uint64_t incarnation =
       leases == LeasesAtClose::kExpire ? outliving_ : incarnation_.load(std::memory_order_relaxed);
   Holder holder = {.node = node_, .incarnation = incarnation, .n = ++last_};
+  if (digest != StreamDigest()) holder.n = Holder::ReportableNumber(digest.value());
   if (heard != EndsHeard::kUnsettled) holder.HearAllEnds();
   listeners_.emplace(holder.n, std::move(listener));
   return holder;

@@ -41,7 +41,8 @@ class HolderRegistry {
         incarnation_(start << 20) {}
 
   // kExpire: its leases outlive the node.
-  Holder Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard = EndsHeard::kUnsettled);
+  Holder Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard = EndsHeard::kUnsettled,
+              StreamDigest digest = {});
   void Close(const Holder& holder);
   // Does nothing for a holder that is closed or another node's.
   void Notify(const EndedLease& lease);

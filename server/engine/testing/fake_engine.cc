@@ -296,7 +296,7 @@ std::vector<JobWait> FakeEngine::WaitForWaits(size_t n) {
   return waits;
 }
 
-Holder FakeEngine::OpenHolder(LeasesAtClose, LeaseEndedFn ended, EndsHeard heard) {
+Holder FakeEngine::OpenHolder(LeasesAtClose, LeaseEndedFn ended, EndsHeard heard, StreamDigest) {
   absl::MutexLock lock(&mutex_);
   Holder holder = {.node = NodeId(1), .incarnation = 1, .n = next_holder_++};
   if (heard == EndsHeard::kAll) holder.HearAllEnds();

@@ -490,6 +490,10 @@ CommandBody RandomValues::RowCommand(size_t kind) {
   if (kind == 42) return SettlePendingCommand{Leases(), static_cast<PendingAction>(prng_.Below(3))};
   if (kind == 43) return AbandonCommand{Leases(), Duration()};
   if (kind == 44) return NotifyHolderCommand{Leases(), AnyHolder()};
+  if (kind == 45) {
+    const LeaseRefs leases = Leases();
+    return ReportCommand{Bytes(kQueueNameBytesMax), AnyHolder(), {leases.begin(), leases.end()}};
+  }
   if (kind > 28) return OutboxCommand(kind);
   if (kind == 25) {
     PutCatalogCommand put;

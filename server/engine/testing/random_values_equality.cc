@@ -133,6 +133,9 @@ bool SameBody(const AbandonCommand& a, const AbandonCommand& b) {
 bool SameBody(const NotifyHolderCommand& a, const NotifyHolderCommand& b) {
   return SameLists(a.leases, b.leases) && a.holder == b.holder;
 }
+bool SameBody(const ReportCommand& a, const ReportCommand& b) {
+  return a.queue == b.queue && a.holder == b.holder && SameLists(a.received, b.received);
+}
 bool SameBody(const KickCommand& a, const KickCommand& b) {
   return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&
          a.takes_sleepers == b.takes_sleepers;

@@ -39,7 +39,7 @@ class OneShardEngine final : public Engine {
   void CancelReserve(ReserveId) override {}
   WaitId WaitForJob(JobWait, QueryDone) override { return {}; }
   void CancelWait(WaitId) override {}
-  Holder OpenHolder(LeasesAtClose, LeaseEndedFn, EndsHeard) override { return {}; }
+  Holder OpenHolder(LeasesAtClose, LeaseEndedFn, EndsHeard, StreamDigest) override { return {}; }
   void CloseHolder(Holder, LeasesAtClose) override {}
   EngineInfo Info() const override { return {}; }
 

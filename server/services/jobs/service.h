@@ -4,7 +4,7 @@
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
 // service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc,
-// service_edit.cc, service_pending.cc, service_workflows.cc, wait_call.cc.
+// service_edit.cc, service_pending.cc, service_report.cc, service_workflows.cc, wait_call.cc.
 //
 // Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
 // must outlive it.
@@ -48,6 +48,7 @@ struct CallEnvironment {
   SettleWarnings* settle_warnings = nullptr;
 
   bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
+  bool Has(FeatureLevel wanted) const { return level == nullptr || *level >= wanted.value(); }
 };
 
 class HoldfastService final : public rpc::Service {
@@ -64,6 +65,7 @@ class HoldfastService final : public rpc::Service {
   void Bury(rpc::Call*, const v1::BuryRequest*, v1::BuryResponse*);
   void Complete(rpc::Call*, const v1::CompleteRequest*, v1::CompleteResponse*);
   void AddSteps(rpc::Call*, const v1::AddStepsRequest*, v1::AddStepsResponse*);
+  void ReportLeases(rpc::Call*, const v1::ReportLeasesRequest*, v1::ReportLeasesResponse*);
   void ListSteps(rpc::Call*, const v1::ListStepsRequest*, v1::ListStepsResponse*);
   void FinishJob(rpc::Call*, const v1::FinishJobRequest*, v1::FinishJobResponse*);
   void SendMessage(rpc::Call*, const v1::SendMessageRequest*, v1::SendMessageResponse*);

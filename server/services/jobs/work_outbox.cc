@@ -149,6 +149,7 @@ HandOut WorkOutbox::TakeEnded(MonotonicTime now) {
 
 void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
   message->settlements_max = std::exchange(settlements_max, std::nullopt);
+  if (message->settlements_max.has_value()) message->stream_key = std::move(stream_key);
   message->pushing_stopped = std::exchange(pushing_stopped, false);
   message->drain = std::exchange(drain, std::nullopt);
   message->warnings = std::exchange(warnings, {});
@@ -187,6 +188,7 @@ absl::Status WorkOutbox::Encode(LogDuration shift, std::string* out, HandOut* le
     window.set_credits_max(kCreditsMax);
     window.set_skips_queues(true);
     window.set_adds_steps(true);
+    window.set_stream_key(stream_key);
     AppendMessageField(v1::WorkResponse::kWindowFieldNumber, window, out);
   }
   absl::Status status;

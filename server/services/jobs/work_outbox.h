@@ -85,6 +85,7 @@ struct WorkOutbox {
   absl::Status Encode(LogDuration shift, std::string* out, HandOut* left_out);
 
   std::optional<uint32_t> settlements_max;  // of the window
+  std::string stream_key;                   // goes with settlements_max
   bool pushing_stopped = false;
   std::optional<absl::Duration> drain;
   std::vector<GrantedJob> jobs;

@@ -18,6 +18,7 @@
 #include "server/api/validation.h"
 #include "server/services/calls/unary.h"
 #include "server/services/jobs/complete.h"
+#include "server/services/jobs/stream_key.h"
 #include "server/services/jobs/work_stream.h"
 #include "server/services/jobs/worker_warnings.h"
 
@@ -172,9 +173,13 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   shards_ = std::max(environment_.engine->Info().shards, 1u);
   at_close_ = message.on_disconnect() == v1::ON_DISCONNECT_RELEASE ? LeasesAtClose::kRelease
                                                                    : LeasesAtClose::kExpire;
+  const bool reports = message.reports_leases() && at_close_ == LeasesAtClose::kExpire &&
+                       environment_.Has(kLevelOfReports);
+  std::string secret = reports ? NewStreamSecret() : "";
   holder_ = environment_.engine->OpenHolder(
       at_close_, [this](const EndedLease& lease) { LeaseEnded(lease); },
-      held_jobs_max_ > 0 ? EndsHeard::kAll : EndsHeard::kUnsettled);
+      held_jobs_max_ > 0 ? EndsHeard::kAll : EndsHeard::kUnsettled,
+      reports ? DigestOfStreamSecret(secret) : StreamDigest());
   absl::MutexLock lock(&mutex_);
   if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile
   phase_ = Phase::kRunning;
@@ -183,6 +188,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
   outbox_.settlements_max = kSettlementsMax;
+  if (reports) outbox_.stream_key = StreamKeyOf(std::move(secret), holder_);
   // A library that reconnects while its handlers are busy has no credits to give.
   watches_credits_ = held_jobs_max_ == 0 && !message.worker().version().starts_with("holdfast-");
   awaits_credits_ = watches_credits_ && message.credits() == 0;

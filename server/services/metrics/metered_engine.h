@@ -46,8 +46,9 @@ class MeteredEngine final : public Engine {
   void Ask(Query query, QueryDone done) override;
   WaitId WaitForJob(JobWait wait, QueryDone done) override;
   void CancelWait(WaitId id) override { engine_->CancelWait(id); }
-  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) override {
-    return engine_->OpenHolder(leases, std::move(ended), heard);
+  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard,
+                    StreamDigest digest) override {
+    return engine_->OpenHolder(leases, std::move(ended), heard, digest);
   }
   void CloseHolder(Holder holder, LeasesAtClose leases) override {
     engine_->CloseHolder(holder, leases);

@@ -1,5 +1,6 @@
 """Calls every method of every protocol as every kind of caller, and compares with matrix.md."""
 
+import base64
 import contextlib
 import functools
 import json
@@ -120,6 +121,9 @@ class Matrix(InFolder):
             return pair | {"all": True} if "all" in fields else pair
         if name in ("JobQueue/Delete", "JobQueue/Fail"):
             return {"lease": "{job_id}:{token}:1:1:1:mail".format(**node.add_lease("mail"))}
+        if name == "Holdfast/ReportLeases":
+            key = bytes(16) + b"\x01" + b"\x81" + b"\x80" * 7 + b"\x40\x00"
+            return {"stream_key": base64.b64encode(key).decode(), "queues": ["mail"]}
         if name in LEASE_REQUESTS:
             return {"lease": node.add_lease("mail"), **LEASE_REQUESTS[name]}
         if name == "Holdfast/SettlePending":

@@ -2811,7 +2811,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fQUEUE_ORDER_AGE\x10\x04\x12\x16\n" +
 	"\x12QUEUE_ORDER_BURIED\x10\x05\x12\x18\n" +
 	"\x14QUEUE_ORDER_FAILURES\x10\x06\x12\x1a\n" +
-	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xd0\x15\n" +
+	"\x16QUEUE_ORDER_THROUGHPUT\x10\a2\xa5\x16\n" +
 	"\bHoldfast\x12D\n" +
 	"\aEnqueue\x12\x1b.holdfast.v1.EnqueueRequest\x1a\x1c.holdfast.v1.EnqueueResponse\x12Y\n" +
 	"\x0eEnqueuePending\x12\".holdfast.v1.EnqueuePendingRequest\x1a#.holdfast.v1.EnqueuePendingResponse\x12V\n" +
@@ -2855,7 +2855,8 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x10GetQueueDefaults\x12$.holdfast.v1.GetQueueDefaultsRequest\x1a\x1a.holdfast.v1.QueueDefaults\x12Z\n" +
 	"\x13UpdateQueueDefaults\x12'.holdfast.v1.UpdateQueueDefaultsRequest\x1a\x1a.holdfast.v1.QueueDefaults\x12Z\n" +
 	"\rEnqueueStream\x12!.holdfast.v1.EnqueueStreamRequest\x1a\".holdfast.v1.EnqueueStreamResponse(\x010\x01\x12?\n" +
-	"\x04Work\x12\x18.holdfast.v1.WorkRequest\x1a\x19.holdfast.v1.WorkResponse(\x010\x01BM\n" +
+	"\x04Work\x12\x18.holdfast.v1.WorkRequest\x1a\x19.holdfast.v1.WorkResponse(\x010\x01\x12S\n" +
+	"\fReportLeases\x12 .holdfast.v1.ReportLeasesRequest\x1a!.holdfast.v1.ReportLeasesResponseBM\n" +
 	"\x0eio.holdfast.v1B\rHoldfastProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (
@@ -2939,26 +2940,28 @@ var file_holdfast_v1_holdfast_proto_goTypes = []any{
 	(*UpdateGroupRequest)(nil),         // 63: holdfast.v1.UpdateGroupRequest
 	(*EnqueueStreamRequest)(nil),       // 64: holdfast.v1.EnqueueStreamRequest
 	(*WorkRequest)(nil),                // 65: holdfast.v1.WorkRequest
-	(*EnqueueResponse)(nil),            // 66: holdfast.v1.EnqueueResponse
-	(*EnqueuePendingResponse)(nil),     // 67: holdfast.v1.EnqueuePendingResponse
-	(*SettlePendingResponse)(nil),      // 68: holdfast.v1.SettlePendingResponse
-	(*DeleteResponse)(nil),             // 69: holdfast.v1.DeleteResponse
-	(*ReleaseResponse)(nil),            // 70: holdfast.v1.ReleaseResponse
-	(*TouchResponse)(nil),              // 71: holdfast.v1.TouchResponse
-	(*BuryResponse)(nil),               // 72: holdfast.v1.BuryResponse
-	(*CompleteResponse)(nil),           // 73: holdfast.v1.CompleteResponse
-	(*AddStepsResponse)(nil),           // 74: holdfast.v1.AddStepsResponse
-	(*ListStepsResponse)(nil),          // 75: holdfast.v1.ListStepsResponse
-	(*FinishJobResponse)(nil),          // 76: holdfast.v1.FinishJobResponse
-	(*SendMessageResponse)(nil),        // 77: holdfast.v1.SendMessageResponse
-	(*WaitForJobResponse)(nil),         // 78: holdfast.v1.WaitForJobResponse
-	(*RerunJobResponse)(nil),           // 79: holdfast.v1.RerunJobResponse
-	(*EditJobResponse)(nil),            // 80: holdfast.v1.EditJobResponse
-	(*ListGroupsResponse)(nil),         // 81: holdfast.v1.ListGroupsResponse
-	(*JobGroup)(nil),                   // 82: holdfast.v1.JobGroup
-	(*QueueDefaults)(nil),              // 83: holdfast.v1.QueueDefaults
-	(*EnqueueStreamResponse)(nil),      // 84: holdfast.v1.EnqueueStreamResponse
-	(*WorkResponse)(nil),               // 85: holdfast.v1.WorkResponse
+	(*ReportLeasesRequest)(nil),        // 66: holdfast.v1.ReportLeasesRequest
+	(*EnqueueResponse)(nil),            // 67: holdfast.v1.EnqueueResponse
+	(*EnqueuePendingResponse)(nil),     // 68: holdfast.v1.EnqueuePendingResponse
+	(*SettlePendingResponse)(nil),      // 69: holdfast.v1.SettlePendingResponse
+	(*DeleteResponse)(nil),             // 70: holdfast.v1.DeleteResponse
+	(*ReleaseResponse)(nil),            // 71: holdfast.v1.ReleaseResponse
+	(*TouchResponse)(nil),              // 72: holdfast.v1.TouchResponse
+	(*BuryResponse)(nil),               // 73: holdfast.v1.BuryResponse
+	(*CompleteResponse)(nil),           // 74: holdfast.v1.CompleteResponse
+	(*AddStepsResponse)(nil),           // 75: holdfast.v1.AddStepsResponse
+	(*ListStepsResponse)(nil),          // 76: holdfast.v1.ListStepsResponse
+	(*FinishJobResponse)(nil),          // 77: holdfast.v1.FinishJobResponse
+	(*SendMessageResponse)(nil),        // 78: holdfast.v1.SendMessageResponse
+	(*WaitForJobResponse)(nil),         // 79: holdfast.v1.WaitForJobResponse
+	(*RerunJobResponse)(nil),           // 80: holdfast.v1.RerunJobResponse
+	(*EditJobResponse)(nil),            // 81: holdfast.v1.EditJobResponse
+	(*ListGroupsResponse)(nil),         // 82: holdfast.v1.ListGroupsResponse
+	(*JobGroup)(nil),                   // 83: holdfast.v1.JobGroup
+	(*QueueDefaults)(nil),              // 84: holdfast.v1.QueueDefaults
+	(*EnqueueStreamResponse)(nil),      // 85: holdfast.v1.EnqueueStreamResponse
+	(*WorkResponse)(nil),               // 86: holdfast.v1.WorkResponse
+	(*ReportLeasesResponse)(nil),       // 87: holdfast.v1.ReportLeasesResponse
 }
 var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	34, // 0: holdfast.v1.ReserveRequest.wait:type_name -> google.protobuf.Duration
@@ -3036,45 +3039,47 @@ var file_holdfast_v1_holdfast_proto_depIdxs = []int32{
 	25, // 72: holdfast.v1.Holdfast.UpdateQueueDefaults:input_type -> holdfast.v1.UpdateQueueDefaultsRequest
 	64, // 73: holdfast.v1.Holdfast.EnqueueStream:input_type -> holdfast.v1.EnqueueStreamRequest
 	65, // 74: holdfast.v1.Holdfast.Work:input_type -> holdfast.v1.WorkRequest
-	66, // 75: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
-	67, // 76: holdfast.v1.Holdfast.EnqueuePending:output_type -> holdfast.v1.EnqueuePendingResponse
-	68, // 77: holdfast.v1.Holdfast.SettlePending:output_type -> holdfast.v1.SettlePendingResponse
-	3,  // 78: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
-	69, // 79: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
-	70, // 80: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
-	71, // 81: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
-	72, // 82: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
-	73, // 83: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
-	74, // 84: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
-	75, // 85: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
-	76, // 86: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
-	77, // 87: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
-	5,  // 88: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
-	7,  // 89: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
-	11, // 90: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
-	13, // 91: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
-	78, // 92: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
-	79, // 93: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
-	80, // 94: holdfast.v1.Holdfast.EditJob:output_type -> holdfast.v1.EditJobResponse
-	15, // 95: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
-	17, // 96: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
-	19, // 97: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
-	21, // 98: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
-	43, // 99: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
-	43, // 100: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
-	27, // 101: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
-	81, // 102: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
-	82, // 103: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
-	46, // 104: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
-	32, // 105: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
-	46, // 106: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
-	29, // 107: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
-	83, // 108: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	83, // 109: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
-	84, // 110: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
-	85, // 111: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
-	75, // [75:112] is the sub-list for method output_type
-	38, // [38:75] is the sub-list for method input_type
+	66, // 75: holdfast.v1.Holdfast.ReportLeases:input_type -> holdfast.v1.ReportLeasesRequest
+	67, // 76: holdfast.v1.Holdfast.Enqueue:output_type -> holdfast.v1.EnqueueResponse
+	68, // 77: holdfast.v1.Holdfast.EnqueuePending:output_type -> holdfast.v1.EnqueuePendingResponse
+	69, // 78: holdfast.v1.Holdfast.SettlePending:output_type -> holdfast.v1.SettlePendingResponse
+	3,  // 79: holdfast.v1.Holdfast.Reserve:output_type -> holdfast.v1.ReserveResponse
+	70, // 80: holdfast.v1.Holdfast.Delete:output_type -> holdfast.v1.DeleteResponse
+	71, // 81: holdfast.v1.Holdfast.Release:output_type -> holdfast.v1.ReleaseResponse
+	72, // 82: holdfast.v1.Holdfast.Touch:output_type -> holdfast.v1.TouchResponse
+	73, // 83: holdfast.v1.Holdfast.Bury:output_type -> holdfast.v1.BuryResponse
+	74, // 84: holdfast.v1.Holdfast.Complete:output_type -> holdfast.v1.CompleteResponse
+	75, // 85: holdfast.v1.Holdfast.AddSteps:output_type -> holdfast.v1.AddStepsResponse
+	76, // 86: holdfast.v1.Holdfast.ListSteps:output_type -> holdfast.v1.ListStepsResponse
+	77, // 87: holdfast.v1.Holdfast.FinishJob:output_type -> holdfast.v1.FinishJobResponse
+	78, // 88: holdfast.v1.Holdfast.SendMessage:output_type -> holdfast.v1.SendMessageResponse
+	5,  // 89: holdfast.v1.Holdfast.Kick:output_type -> holdfast.v1.KickResponse
+	7,  // 90: holdfast.v1.Holdfast.KickJobs:output_type -> holdfast.v1.KickJobsResponse
+	11, // 91: holdfast.v1.Holdfast.Peek:output_type -> holdfast.v1.PeekResponse
+	13, // 92: holdfast.v1.Holdfast.ListJobs:output_type -> holdfast.v1.ListJobsResponse
+	79, // 93: holdfast.v1.Holdfast.WaitForJob:output_type -> holdfast.v1.WaitForJobResponse
+	80, // 94: holdfast.v1.Holdfast.RerunJob:output_type -> holdfast.v1.RerunJobResponse
+	81, // 95: holdfast.v1.Holdfast.EditJob:output_type -> holdfast.v1.EditJobResponse
+	15, // 96: holdfast.v1.Holdfast.DeleteJobs:output_type -> holdfast.v1.DeleteJobsResponse
+	17, // 97: holdfast.v1.Holdfast.PurgeQueue:output_type -> holdfast.v1.PurgeQueueResponse
+	19, // 98: holdfast.v1.Holdfast.PauseQueue:output_type -> holdfast.v1.PauseQueueResponse
+	21, // 99: holdfast.v1.Holdfast.ResumeQueue:output_type -> holdfast.v1.ResumeQueueResponse
+	43, // 100: holdfast.v1.Holdfast.GetQueue:output_type -> holdfast.v1.Queue
+	43, // 101: holdfast.v1.Holdfast.UpdateQueue:output_type -> holdfast.v1.Queue
+	27, // 102: holdfast.v1.Holdfast.ListQueues:output_type -> holdfast.v1.ListQueuesResponse
+	82, // 103: holdfast.v1.Holdfast.ListGroups:output_type -> holdfast.v1.ListGroupsResponse
+	83, // 104: holdfast.v1.Holdfast.UpdateGroup:output_type -> holdfast.v1.JobGroup
+	46, // 105: holdfast.v1.Holdfast.GetBatch:output_type -> holdfast.v1.Batch
+	32, // 106: holdfast.v1.Holdfast.ListBatches:output_type -> holdfast.v1.ListBatchesResponse
+	46, // 107: holdfast.v1.Holdfast.CancelBatch:output_type -> holdfast.v1.Batch
+	29, // 108: holdfast.v1.Holdfast.DeleteQueue:output_type -> holdfast.v1.DeleteQueueResponse
+	84, // 109: holdfast.v1.Holdfast.GetQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	84, // 110: holdfast.v1.Holdfast.UpdateQueueDefaults:output_type -> holdfast.v1.QueueDefaults
+	85, // 111: holdfast.v1.Holdfast.EnqueueStream:output_type -> holdfast.v1.EnqueueStreamResponse
+	86, // 112: holdfast.v1.Holdfast.Work:output_type -> holdfast.v1.WorkResponse
+	87, // 113: holdfast.v1.Holdfast.ReportLeases:output_type -> holdfast.v1.ReportLeasesResponse
+	76, // [76:114] is the sub-list for method output_type
+	38, // [38:76] is the sub-list for method input_type
 	38, // [38:38] is the sub-list for extension type_name
 	38, // [38:38] is the sub-list for extension extendee
 	0,  // [0:38] is the sub-list for field type_name

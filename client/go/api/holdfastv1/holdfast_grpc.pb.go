@@ -124,6 +124,7 @@ const (
 	Holdfast_UpdateQueueDefaults_FullMethodName = "/holdfast.v1.Holdfast/UpdateQueueDefaults"
 	Holdfast_EnqueueStream_FullMethodName       = "/holdfast.v1.Holdfast/EnqueueStream"
 	Holdfast_Work_FullMethodName                = "/holdfast.v1.Holdfast/Work"
+	Holdfast_ReportLeases_FullMethodName        = "/holdfast.v1.Holdfast/ReportLeases"
 )
 
 // HoldfastClient is the client API for Holdfast service.
@@ -360,6 +361,11 @@ type HoldfastClient interface {
 	// calls, with their request_ids.
 	// Options: permission=work queue_field=subscribe.queues work_stream
 	Work(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[WorkRequest, WorkResponse], error)
+	// Says which jobs have arrived on a Work stream that broke. Those leases stay valid. The stream's
+	// other jobs return at once, without an attempt, and it gets no more. Requires feature level 9.
+	// Idempotency: each shard applies only the first report, so repeat it until it returns OK.
+	// Options: permission=work queue_field=queues
+	ReportLeases(ctx context.Context, in *ReportLeasesRequest, opts ...grpc.CallOption) (*ReportLeasesResponse, error)
 }
 
 type holdfastClient struct {
@@ -746,6 +752,16 @@ func (c *holdfastClient) Work(ctx context.Context, opts ...grpc.CallOption) (grp
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Holdfast_WorkClient = grpc.BidiStreamingClient[WorkRequest, WorkResponse]
 
+func (c *holdfastClient) ReportLeases(ctx context.Context, in *ReportLeasesRequest, opts ...grpc.CallOption) (*ReportLeasesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportLeasesResponse)
+	err := c.cc.Invoke(ctx, Holdfast_ReportLeases_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HoldfastServer is the server API for Holdfast service.
 // All implementations must embed UnimplementedHoldfastServer
 // for forward compatibility.
@@ -980,6 +996,11 @@ type HoldfastServer interface {
 	// calls, with their request_ids.
 	// Options: permission=work queue_field=subscribe.queues work_stream
 	Work(grpc.BidiStreamingServer[WorkRequest, WorkResponse]) error
+	// Says which jobs have arrived on a Work stream that broke. Those leases stay valid. The stream's
+	// other jobs return at once, without an attempt, and it gets no more. Requires feature level 9.
+	// Idempotency: each shard applies only the first report, so repeat it until it returns OK.
+	// Options: permission=work queue_field=queues
+	ReportLeases(context.Context, *ReportLeasesRequest) (*ReportLeasesResponse, error)
 	mustEmbedUnimplementedHoldfastServer()
 }
 
@@ -1100,6 +1121,9 @@ func (UnimplementedHoldfastServer) EnqueueStream(grpc.BidiStreamingServer[Enqueu
 }
 func (UnimplementedHoldfastServer) Work(grpc.BidiStreamingServer[WorkRequest, WorkResponse]) error {
 	return status.Error(codes.Unimplemented, "method Work not implemented")
+}
+func (UnimplementedHoldfastServer) ReportLeases(context.Context, *ReportLeasesRequest) (*ReportLeasesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportLeases not implemented")
 }
 func (UnimplementedHoldfastServer) mustEmbedUnimplementedHoldfastServer() {}
 func (UnimplementedHoldfastServer) testEmbeddedByValue()                  {}
@@ -1766,6 +1790,24 @@ func _Holdfast_Work_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Holdfast_WorkServer = grpc.BidiStreamingServer[WorkRequest, WorkResponse]
 
+func _Holdfast_ReportLeases_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportLeasesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldfastServer).ReportLeases(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Holdfast_ReportLeases_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldfastServer).ReportLeases(ctx, req.(*ReportLeasesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Holdfast_ServiceDesc is the grpc.ServiceDesc for Holdfast service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1912,6 +1954,10 @@ var Holdfast_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateQueueDefaults",
 			Handler:    _Holdfast_UpdateQueueDefaults_Handler,
+		},
+		{
+			MethodName: "ReportLeases",
+			Handler:    _Holdfast_ReportLeases_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

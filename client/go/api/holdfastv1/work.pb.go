@@ -366,7 +366,10 @@ type Subscribe struct {
 	MaxAttempts map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// True: the worker can replay every StepKind, so it also gets jobs with Job.needs_waits. See
 	// Job.allows_waits and Job.steps_offset. Default: false.
-	KnowsWaits    bool `protobuf:"varint,8,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
+	KnowsWaits bool `protobuf:"varint,8,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
+	// True: the worker calls ReportLeases if this stream breaks, so it asks for WorkWindow.stream_key.
+	// Default: false.
+	ReportsLeases bool `protobuf:"varint,9,opt,name=reports_leases,json=reportsLeases,proto3" json:"reports_leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -453,6 +456,13 @@ func (x *Subscribe) GetMaxAttempts() map[string]uint32 {
 func (x *Subscribe) GetKnowsWaits() bool {
 	if x != nil {
 		return x.KnowsWaits
+	}
+	return false
+}
+
+func (x *Subscribe) GetReportsLeases() bool {
+	if x != nil {
+		return x.ReportsLeases
 	}
 	return false
 }
@@ -736,7 +746,11 @@ type WorkWindow struct {
 	// True: the server supports WorkRequest.skip. False: it is older, and ignores that field.
 	SkipsQueues bool `protobuf:"varint,3,opt,name=skips_queues,json=skipsQueues,proto3" json:"skips_queues,omitempty"`
 	// True: the server supports Settlement.add_steps. False: it is older, so call AddSteps.
-	AddsSteps     bool `protobuf:"varint,4,opt,name=adds_steps,json=addsSteps,proto3" json:"adds_steps,omitempty"`
+	AddsSteps bool `protobuf:"varint,4,opt,name=adds_steps,json=addsSteps,proto3" json:"adds_steps,omitempty"`
+	// A secret that names this stream in ReportLeases. Set with Subscribe.reports_leases and EXPIRE,
+	// from feature level 9. This message can be lost too, so give no credits before it has arrived.
+	// Empty: the stream cannot be reported.
+	StreamKey     []byte `protobuf:"bytes,5,opt,name=stream_key,json=streamKey,proto3" json:"stream_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -797,6 +811,13 @@ func (x *WorkWindow) GetAddsSteps() bool {
 		return x.AddsSteps
 	}
 	return false
+}
+
+func (x *WorkWindow) GetStreamKey() []byte {
+	if x != nil {
+		return x.StreamKey
+	}
+	return nil
 }
 
 // The answer to one Settlement.
@@ -993,6 +1014,110 @@ func (x *Drain) GetRemaining() *durationpb.Duration {
 	return nil
 }
 
+// For ReportLeases. Cancel the stream, and wait until its reader has ended, before you build this.
+type ReportLeasesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// WorkWindow.stream_key of the stream. Required.
+	StreamKey []byte `protobuf:"bytes,1,opt,name=stream_key,json=streamKey,proto3" json:"stream_key,omitempty"`
+	// Subscribe.queues of the stream. 1..1000. Required.
+	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
+	// Every lease that the worker has received on the stream, unless it knows that the lease has
+	// ended. Include jobs that have not started, and those whose settlement has no response yet.
+	// Leases of other streams are ignored. 0..50000. With more, send no report: a job that is left
+	// out goes to another worker at once.
+	Leases        []*Lease `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportLeasesRequest) Reset() {
+	*x = ReportLeasesRequest{}
+	mi := &file_holdfast_v1_work_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportLeasesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportLeasesRequest) ProtoMessage() {}
+
+func (x *ReportLeasesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_work_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportLeasesRequest.ProtoReflect.Descriptor instead.
+func (*ReportLeasesRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_work_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ReportLeasesRequest) GetStreamKey() []byte {
+	if x != nil {
+		return x.StreamKey
+	}
+	return nil
+}
+
+func (x *ReportLeasesRequest) GetQueues() []string {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+func (x *ReportLeasesRequest) GetLeases() []*Lease {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+// From ReportLeases.
+type ReportLeasesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportLeasesResponse) Reset() {
+	*x = ReportLeasesResponse{}
+	mi := &file_holdfast_v1_work_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportLeasesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportLeasesResponse) ProtoMessage() {}
+
+func (x *ReportLeasesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_work_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportLeasesResponse.ProtoReflect.Descriptor instead.
+func (*ReportLeasesResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_work_proto_rawDescGZIP(), []int{11}
+}
+
 var File_holdfast_v1_work_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_work_proto_rawDesc = "" +
@@ -1010,7 +1135,7 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\"S\n" +
 	"\fWorkerHealth\x12-\n" +
 	"\x12abandoned_handlers\x18\x01 \x01(\rR\x11abandonedHandlers\x12\x14\n" +
-	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\xb4\x03\n" +
+	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\xdb\x03\n" +
 	"\tSubscribe\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x18\n" +
 	"\acredits\x18\x02 \x01(\rR\acredits\x12/\n" +
@@ -1020,7 +1145,8 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06worker\x18\x06 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\x12J\n" +
 	"\fmax_attempts\x18\a \x03(\v2'.holdfast.v1.Subscribe.MaxAttemptsEntryR\vmaxAttempts\x12\x1f\n" +
 	"\vknows_waits\x18\b \x01(\bR\n" +
-	"knowsWaits\x1a>\n" +
+	"knowsWaits\x12%\n" +
+	"\x0ereports_leases\x18\t \x01(\bR\rreportsLeases\x1a>\n" +
 	"\x10MaxAttemptsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xa8\x03\n" +
@@ -1043,7 +1169,7 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\tcancelled\x18\x04 \x03(\v2\x1b.holdfast.v1.CancelledLeaseR\tcancelled\x12(\n" +
 	"\x05drain\x18\x05 \x01(\v2\x12.holdfast.v1.DrainR\x05drain\x12'\n" +
 	"\x0fpushing_stopped\x18\x06 \x01(\bR\x0epushingStopped\x124\n" +
-	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x98\x01\n" +
+	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb7\x01\n" +
 	"\n" +
 	"WorkWindow\x12'\n" +
 	"\x0fsettlements_max\x18\x01 \x01(\rR\x0esettlementsMax\x12\x1f\n" +
@@ -1051,7 +1177,9 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"creditsMax\x12!\n" +
 	"\fskips_queues\x18\x03 \x01(\bR\vskipsQueues\x12\x1d\n" +
 	"\n" +
-	"adds_steps\x18\x04 \x01(\bR\taddsSteps\"\xc7\x01\n" +
+	"adds_steps\x18\x04 \x01(\bR\taddsSteps\x12\x1d\n" +
+	"\n" +
+	"stream_key\x18\x05 \x01(\fR\tstreamKey\"\xc7\x01\n" +
 	"\x10SettlementResult\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x122\n" +
 	"\aresults\x18\x02 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12(\n" +
@@ -1064,7 +1192,13 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\x0e2\x19.holdfast.v1.CancelReasonR\x06reason\x12'\n" +
 	"\x0flease_continues\x18\x03 \x01(\bR\x0eleaseContinues\"@\n" +
 	"\x05Drain\x127\n" +
-	"\tremaining\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\tremaining*b\n" +
+	"\tremaining\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\tremaining\"x\n" +
+	"\x13ReportLeasesRequest\x12\x1d\n" +
+	"\n" +
+	"stream_key\x18\x01 \x01(\fR\tstreamKey\x12\x16\n" +
+	"\x06queues\x18\x02 \x03(\tR\x06queues\x12*\n" +
+	"\x06leases\x18\x03 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\"\x16\n" +
+	"\x14ReportLeasesResponse*b\n" +
 	"\fOnDisconnect\x12\x1d\n" +
 	"\x19ON_DISCONNECT_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14ON_DISCONNECT_EXPIRE\x10\x01\x12\x19\n" +
@@ -1090,66 +1224,69 @@ func file_holdfast_v1_work_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_work_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_holdfast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_holdfast_v1_work_proto_goTypes = []any{
-	(OnDisconnect)(0),           // 0: holdfast.v1.OnDisconnect
-	(CancelReason)(0),           // 1: holdfast.v1.CancelReason
-	(*WorkRequest)(nil),         // 2: holdfast.v1.WorkRequest
-	(*SkippedQueues)(nil),       // 3: holdfast.v1.SkippedQueues
-	(*WorkerHealth)(nil),        // 4: holdfast.v1.WorkerHealth
-	(*Subscribe)(nil),           // 5: holdfast.v1.Subscribe
-	(*Settlement)(nil),          // 6: holdfast.v1.Settlement
-	(*WorkResponse)(nil),        // 7: holdfast.v1.WorkResponse
-	(*WorkWindow)(nil),          // 8: holdfast.v1.WorkWindow
-	(*SettlementResult)(nil),    // 9: holdfast.v1.SettlementResult
-	(*CancelledLease)(nil),      // 10: holdfast.v1.CancelledLease
-	(*Drain)(nil),               // 11: holdfast.v1.Drain
-	nil,                         // 12: holdfast.v1.Subscribe.MaxAttemptsEntry
-	(*durationpb.Duration)(nil), // 13: google.protobuf.Duration
-	(*WorkerIdentity)(nil),      // 14: holdfast.v1.WorkerIdentity
-	(*DeleteRequest)(nil),       // 15: holdfast.v1.DeleteRequest
-	(*ReleaseRequest)(nil),      // 16: holdfast.v1.ReleaseRequest
-	(*TouchRequest)(nil),        // 17: holdfast.v1.TouchRequest
-	(*BuryRequest)(nil),         // 18: holdfast.v1.BuryRequest
-	(*CompleteRequest)(nil),     // 19: holdfast.v1.CompleteRequest
-	(*AddStepsRequest)(nil),     // 20: holdfast.v1.AddStepsRequest
-	(*Job)(nil),                 // 21: holdfast.v1.Job
-	(*CallWarning)(nil),         // 22: holdfast.v1.CallWarning
-	(*LeaseResult)(nil),         // 23: holdfast.v1.LeaseResult
-	(*status.Status)(nil),       // 24: google.rpc.Status
-	(*Lease)(nil),               // 25: holdfast.v1.Lease
+	(OnDisconnect)(0),            // 0: holdfast.v1.OnDisconnect
+	(CancelReason)(0),            // 1: holdfast.v1.CancelReason
+	(*WorkRequest)(nil),          // 2: holdfast.v1.WorkRequest
+	(*SkippedQueues)(nil),        // 3: holdfast.v1.SkippedQueues
+	(*WorkerHealth)(nil),         // 4: holdfast.v1.WorkerHealth
+	(*Subscribe)(nil),            // 5: holdfast.v1.Subscribe
+	(*Settlement)(nil),           // 6: holdfast.v1.Settlement
+	(*WorkResponse)(nil),         // 7: holdfast.v1.WorkResponse
+	(*WorkWindow)(nil),           // 8: holdfast.v1.WorkWindow
+	(*SettlementResult)(nil),     // 9: holdfast.v1.SettlementResult
+	(*CancelledLease)(nil),       // 10: holdfast.v1.CancelledLease
+	(*Drain)(nil),                // 11: holdfast.v1.Drain
+	(*ReportLeasesRequest)(nil),  // 12: holdfast.v1.ReportLeasesRequest
+	(*ReportLeasesResponse)(nil), // 13: holdfast.v1.ReportLeasesResponse
+	nil,                          // 14: holdfast.v1.Subscribe.MaxAttemptsEntry
+	(*durationpb.Duration)(nil),  // 15: google.protobuf.Duration
+	(*WorkerIdentity)(nil),       // 16: holdfast.v1.WorkerIdentity
+	(*DeleteRequest)(nil),        // 17: holdfast.v1.DeleteRequest
+	(*ReleaseRequest)(nil),       // 18: holdfast.v1.ReleaseRequest
+	(*TouchRequest)(nil),         // 19: holdfast.v1.TouchRequest
+	(*BuryRequest)(nil),          // 20: holdfast.v1.BuryRequest
+	(*CompleteRequest)(nil),      // 21: holdfast.v1.CompleteRequest
+	(*AddStepsRequest)(nil),      // 22: holdfast.v1.AddStepsRequest
+	(*Job)(nil),                  // 23: holdfast.v1.Job
+	(*CallWarning)(nil),          // 24: holdfast.v1.CallWarning
+	(*LeaseResult)(nil),          // 25: holdfast.v1.LeaseResult
+	(*status.Status)(nil),        // 26: google.rpc.Status
+	(*Lease)(nil),                // 27: holdfast.v1.Lease
 }
 var file_holdfast_v1_work_proto_depIdxs = []int32{
 	5,  // 0: holdfast.v1.WorkRequest.subscribe:type_name -> holdfast.v1.Subscribe
 	6,  // 1: holdfast.v1.WorkRequest.settlements:type_name -> holdfast.v1.Settlement
 	4,  // 2: holdfast.v1.WorkRequest.health:type_name -> holdfast.v1.WorkerHealth
 	3,  // 3: holdfast.v1.WorkRequest.skip:type_name -> holdfast.v1.SkippedQueues
-	13, // 4: holdfast.v1.Subscribe.lease:type_name -> google.protobuf.Duration
+	15, // 4: holdfast.v1.Subscribe.lease:type_name -> google.protobuf.Duration
 	0,  // 5: holdfast.v1.Subscribe.on_disconnect:type_name -> holdfast.v1.OnDisconnect
-	14, // 6: holdfast.v1.Subscribe.worker:type_name -> holdfast.v1.WorkerIdentity
-	12, // 7: holdfast.v1.Subscribe.max_attempts:type_name -> holdfast.v1.Subscribe.MaxAttemptsEntry
-	15, // 8: holdfast.v1.Settlement.delete_jobs:type_name -> holdfast.v1.DeleteRequest
-	16, // 9: holdfast.v1.Settlement.release_jobs:type_name -> holdfast.v1.ReleaseRequest
-	17, // 10: holdfast.v1.Settlement.touch_jobs:type_name -> holdfast.v1.TouchRequest
-	18, // 11: holdfast.v1.Settlement.bury_jobs:type_name -> holdfast.v1.BuryRequest
-	19, // 12: holdfast.v1.Settlement.complete_job:type_name -> holdfast.v1.CompleteRequest
-	20, // 13: holdfast.v1.Settlement.add_steps:type_name -> holdfast.v1.AddStepsRequest
+	16, // 6: holdfast.v1.Subscribe.worker:type_name -> holdfast.v1.WorkerIdentity
+	14, // 7: holdfast.v1.Subscribe.max_attempts:type_name -> holdfast.v1.Subscribe.MaxAttemptsEntry
+	17, // 8: holdfast.v1.Settlement.delete_jobs:type_name -> holdfast.v1.DeleteRequest
+	18, // 9: holdfast.v1.Settlement.release_jobs:type_name -> holdfast.v1.ReleaseRequest
+	19, // 10: holdfast.v1.Settlement.touch_jobs:type_name -> holdfast.v1.TouchRequest
+	20, // 11: holdfast.v1.Settlement.bury_jobs:type_name -> holdfast.v1.BuryRequest
+	21, // 12: holdfast.v1.Settlement.complete_job:type_name -> holdfast.v1.CompleteRequest
+	22, // 13: holdfast.v1.Settlement.add_steps:type_name -> holdfast.v1.AddStepsRequest
 	8,  // 14: holdfast.v1.WorkResponse.window:type_name -> holdfast.v1.WorkWindow
-	21, // 15: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
+	23, // 15: holdfast.v1.WorkResponse.jobs:type_name -> holdfast.v1.Job
 	9,  // 16: holdfast.v1.WorkResponse.results:type_name -> holdfast.v1.SettlementResult
 	10, // 17: holdfast.v1.WorkResponse.cancelled:type_name -> holdfast.v1.CancelledLease
 	11, // 18: holdfast.v1.WorkResponse.drain:type_name -> holdfast.v1.Drain
-	22, // 19: holdfast.v1.WorkResponse.warnings:type_name -> holdfast.v1.CallWarning
-	23, // 20: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
-	24, // 21: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
-	25, // 22: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
+	24, // 19: holdfast.v1.WorkResponse.warnings:type_name -> holdfast.v1.CallWarning
+	25, // 20: holdfast.v1.SettlementResult.results:type_name -> holdfast.v1.LeaseResult
+	26, // 21: holdfast.v1.SettlementResult.error:type_name -> google.rpc.Status
+	27, // 22: holdfast.v1.CancelledLease.lease:type_name -> holdfast.v1.Lease
 	1,  // 23: holdfast.v1.CancelledLease.reason:type_name -> holdfast.v1.CancelReason
-	13, // 24: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	15, // 24: holdfast.v1.Drain.remaining:type_name -> google.protobuf.Duration
+	27, // 25: holdfast.v1.ReportLeasesRequest.leases:type_name -> holdfast.v1.Lease
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_work_proto_init() }
@@ -1173,7 +1310,7 @@ func file_holdfast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_work_proto_rawDesc), len(file_holdfast_v1_work_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,4 +1,4 @@
-// The oracle's abandoned leases, and the notices that a holder gets through the log.
+// The oracle's abandoned and reported leases, and the notices that a holder gets through the log.
 
 #include <algorithm>
 #include <set>
@@ -50,6 +50,25 @@ Outcome Oracle::Do(const NotifyHolderCommand& command) {
     }
   }
   return outcome;
+}
+
+Outcome Oracle::Do(const ReportCommand& command) {
+  if (command.holder.none() || !command.holder.is_reportable()) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  if (HolderGone(command.holder)) return {};
+  const Holder kept = command.holder.Kept();
+  if (HeldBy(kept).empty()) left_holders_.erase(kept);
+  for (const LeaseRef& lease : command.received) {
+    Job* const job = Find(lease.job);
+    if (job != nullptr && job->state == JobState::kReserved && job->token == lease.token &&
+        job->holder == command.holder) {
+      Use("reported lease is kept");
+      job->holder = kept;
+    }
+  }
+  Do(CloseHolderCommand{kept, HolderEnd::kLeft});
+  return Do(CloseHolderCommand{command.holder, HolderEnd::kOrderly});
 }
 
 }  // namespace holdfast
