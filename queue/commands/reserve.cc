@@ -273,7 +273,8 @@ OutcomeCode CheckReserveCommand(const ReserveCommand& command, const MachinePart
 TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
   return {.hand_outs = std::min<uint64_t>(command.max, HandOutRoom(queue.record, now)),
           .detours = (command.max + kTurnDetoursMax) / command.queues.size() + 1,
-          .knows_waits = command.knows_waits};
+          .knows_waits = command.knows_waits,
+          .takes_runs = !command.holder.has_slots()};
 }
 
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine) {

@@ -234,7 +234,7 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine) {
     lifecycle.Bury(queue, node, BuriedReason::kByWorker);
     item->state = node->job.state;
   };
-  return SettleEach(command.leases, LeaseRule::kValid, machine, bury);
+  return SettleEach(command.leases, WithoutIssued(command.rule), machine, bury);
 }
 
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) {

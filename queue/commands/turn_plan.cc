@@ -48,6 +48,7 @@ class TurnPlanner {
         needs_(needs),
         hand_outs_(room.hand_outs),
         knows_waits_(room.knows_waits),
+        takes_runs_(room.takes_runs && queue.record.options.group_runs),
         next_turn_(queue.groups->turns.tree().begin()),
         last_turn_(queue.record.groups->last_turn),
         jobs_left_(room.hand_outs),
@@ -211,7 +212,7 @@ class TurnPlanner {
     const SetKey next_priority = {state.first.key + 1, 0};
     const SetKey end = state.run.empty() ? next_priority : std::min(next_priority, state.run[0]);
     while (TakeJob(TurnStep::Kind::kHandOut, cursor)) {
-      if (!options_.group_runs || jobs_left_ == 0 || !cursor->has_ready() ||
+      if (!takes_runs_ || jobs_left_ == 0 || !cursor->has_ready() ||
           state.run.size() >= kRunJobsMax || GroupLimitRoom(state, options_) == 0 ||
           GroupRateRoom(state, options_, now_) == 0) {
         return true;
@@ -283,6 +284,7 @@ class TurnPlanner {
   Needs* const needs_;
   const uint64_t hand_outs_;
   const bool knows_waits_;
+  const bool takes_runs_;
   absl::InlinedVector<TurnCursor, 2> cursors_;
   absl::InlinedVector<Entry, 2> turns_;       // a heap with the first turn on top
   PagedSet::Tree::const_iterator next_turn_;  // the first stored turn that has no cursor yet

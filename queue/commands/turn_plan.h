@@ -27,6 +27,7 @@ struct TurnRoom {
   uint64_t hand_outs = 0;
   uint64_t detours = 0;     // all other steps
   bool knows_waits = true;  // as in a ReserveCommand
+  bool takes_runs = true;   // false: one job of a run at a time
 };
 // The queues of one reserve share this many detours, and one more for each job that it asks for.
 inline constexpr size_t kTurnDetoursMax = 1000;

@@ -28,6 +28,7 @@
 #include "queue/model/outcome.h"
 #include "queue/model/pending.h"
 #include "queue/model/queue_options.h"
+#include "queue/model/request_ids.h"
 #include "queue/model/workflow.h"
 
 namespace holdfast {
@@ -42,50 +43,13 @@ bool IsValidQueueName(std::string_view name);
 // XXH3-64 of the name, modulo the number of shards.
 ShardId ShardOfQueue(std::string_view queue, uint32_t shards);
 
-inline constexpr LogDuration kRequestLifetimeMax = LogDuration::Seconds(300);
-inline constexpr LogDuration kSeriesLifetimeMax = LogDuration::Seconds(int64_t{30} * 86'400);
-
-// A client sends one request at a time in a slot, each with a higher number. One row remembers the
-// slot's highest number and its answer, and lower numbers are refused with kOutcomeForgotten.
-struct RequestSlot {
-  uint64_t digest_high = 0;  // of the slot's name; not 0
-  uint64_t digest_low = 0;
-  uint64_t number = 0;  // 0: no slot
-
-  bool operator==(const RequestSlot&) const = default;
-};
-
-// Makes a repeated request answer what the first one answered, without doing it again.
-// At most one of the two ways is used.
-struct RequestIdentity {
-  // A session's request: `sequence` rises by one with each new request; outcomes of requests up
-  // to and including `floor` will not be asked for again.
-  SessionId session;
-  uint64_t sequence = 0;
-  uint64_t floor = 0;
-  // A bare request id, as a 128-bit digest made by the frontend; remembered for `lifetime` of log
-  // time from its first execution. Both 0: none. With a `sequence`, the id names a series: only its
-  // highest number is remembered, and lower ones are refused with kOutcomeForgotten.
-  uint64_t digest_high = 0;
-  uint64_t digest_low = 0;
-  LogDuration lifetime = kRequestLifetimeMax;
-  // Only with a digest, and not in a series. The digest then finds an execution that was logged
-  // without the slot, below kLevelOfRequestSlots.
-  RequestSlot slot = {};
-
-  bool has_session() const { return session != SessionId(); }
-  bool has_digest() const { return (digest_high | digest_low) != 0; }
-  bool in_slot() const { return slot.number != 0; }
-  bool in_series() const { return sequence != 0 && has_digest() && !has_session(); }
-};
-
 struct LeaseRef {
   JobId job;
   LeaseToken token;
 };
 using LeaseRefs = absl::InlinedVector<LeaseRef, 1>;
 
-// Which leases a delete, release or touch accepts.
+// Which leases a delete, release, touch or bury accepts.
 enum class LeaseRule : uint8_t {
   kValid = 0,
   // Also a *late* one: it has ended in any way, but its job is ready or delayed, and has been
@@ -239,6 +203,7 @@ struct BuryCommand {
   LeaseRefs leases;
   std::optional<uint32_t> priority;
   FailureText failure = {};  // empty: no record
+  LeaseRule rule = LeaseRule::kValid;
 };
 
 // Undoes a grant that could not be delivered: its attempt, its rate token and the end of its

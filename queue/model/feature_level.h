@@ -167,7 +167,7 @@ inline constexpr FeatureLevel kLevelOfPending(8);
 inline constexpr FeatureLevel kLevelOfGroupCaps(8);
 // An enqueue can replace a failed job (queue/commands/edit.h).
 inline constexpr FeatureLevel kLevelOfEdits(8);
-// Leases can be abandoned (lost_jobs.h), and a holder can be notified through the log.
+// For basic workers: Holder::has_slots, abandoned leases (lost_jobs.h), and a late bury.
 inline constexpr FeatureLevel kLevelOfSlots(9);
 // A request id remembers which jobs it has enqueued (RequestRow::content).
 inline constexpr FeatureLevel kLevelOfRequestContents(9);

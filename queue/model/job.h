@@ -60,6 +60,11 @@ struct Holder {
   bool hears_all_ends() const { return n >= kHearsAllEnds; }
   void HearAllEnds() { n |= kHearsAllEnds; }
 
+  // True for a basic worker. It hears the notices of a NotifyHolderCommand, and runs its jobs side
+  // by side, so it gets one job of a run at a time (group_rules.h).
+  bool has_slots() const { return (n & (kReportable | kHasSlots)) == kHasSlots; }
+  void GiveSlots() { n |= kHasSlots | kHearsAllEnds; }
+
   // The holder that takes over this one's abandoned leases (lost_jobs.h). Nobody listens to it.
   Holder Abandoned() const { return {node, incarnation, n | kAbandoned}; }
   bool is_abandoned() const { return (n & kAbandoned) != 0; }
@@ -85,6 +90,7 @@ struct Holder {
   static constexpr uint64_t kAbandoned = uint64_t{1} << 61;
   static constexpr uint64_t kKept = uint64_t{1} << 60;
   static constexpr uint64_t kReportable = uint64_t{1} << 59;
+  static constexpr uint64_t kHasSlots = uint64_t{1} << 58;
 };
 // A node, and which incarnation of it.
 struct NodeRun {

@@ -410,6 +410,7 @@ Outcome Oracle::Do(const ReserveCommand& command) {
       broken_rule_ += "job " + std::to_string(job->id.value()) + " breaks: " + rule + "\n";
     }
     outcome.grants.push_back(LeaseFor(command, job));
+    if (groups != nullptr && command.holder.has_slots()) groups->BeginReserve(now_);
     if (command.knows_waits || outcome.grants.size() == command.max) continue;
     // A run ends before a job that this worker must not get.
     const Job next = groups == nullptr ? Job() : groups->Next().value_or(Job());
@@ -557,7 +558,7 @@ Outcome Oracle::Do(const BuryCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
     OutcomeCode why;
-    Job* job = Settling(LeaseRule::kValid, lease, &why);
+    Job* job = Settling(command.rule, lease, &why);
     if (job == nullptr) {
       outcome.items.push_back(Refused(lease.job, why));
       continue;

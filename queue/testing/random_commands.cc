@@ -11,6 +11,7 @@
 #include "queue/testing/oracle.h"
 #include "queue/testing/random_edits.h"
 #include "queue/testing/random_history.h"
+#include "queue/testing/random_holders.h"
 #include "queue/testing/random_pending.h"
 #include "queue/testing/random_push.h"
 #include "queue/testing/random_travel.h"
@@ -141,6 +142,9 @@ class Generator {
         if (const LeaseRef next = DrawLease(); next.job != JobId()) push->next = next;
       }
       if (has_pending_ && level8_) AddPendingTo(&body, oracle_, &prng_);
+      // What a purge has ended counts as held until it is collected.
+      if (UsesLevel9() && expiring_ == Expiring::kPromptly)
+        AddHolderCommandTo(&body, oracle_, &prng_);
       if (level8_) AddEditTo(&body, oracle_, &prng_);
       Emit(Wrap(std::move(body)));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
@@ -251,7 +255,7 @@ class Generator {
   template <class Any>
   void AddConditions([[maybe_unused]] Any* command) {
     if constexpr (requires { command->rule; }) {
-      if (prng_.Chance(2, 3)) return;
+      if ((std::is_same_v<Any, BuryCommand> && !UsesLevel9()) || prng_.Chance(2, 3)) return;
       command->rule = LeaseRule::kLatest;
       for (LeaseRef& lease : command->leases) lease = DrawLateLease();
       if (!std::is_same_v<Any, DeleteCommand> || !level7_ || prng_.Chance(1, 2)) return;
@@ -324,17 +328,9 @@ class Generator {
     const NodeId node(prng_.Between(1, 2));
     const uint64_t incarnation = incarnation_ - prng_.Below(2);
     const uint64_t n = holder_base_ + prng_.Below(holders_);
-    if (level8_ && has_level9_ && n % 3 == 0) {
-      return {node, Holder::OutlivingIncarnation(1), Holder::ReportableNumber(n)};
-    }
-    return {node, incarnation, NumberOfHolder(n)};
+    return VariedHolder({node, incarnation, n}, UsesLevel9() ? kLevelOfSlots : kFirstLevel);
   }
-  // Every second one hears all ends.
-  static uint64_t NumberOfHolder(uint64_t n) {
-    Holder holder = {NodeId(), 0, n};
-    if (n % 2 != 0) holder.HearAllEnds();
-    return holder.n;
-  }
+  bool UsesLevel9() const { return level8_ && has_level9_; }
   LogDuration Ticks(uint64_t most) {
     return LogDuration::Micros(kTick.micros() * static_cast<int64_t>(prng_.Between(1, most)));
   }
@@ -421,11 +417,6 @@ class Generator {
       case Kind::kRelease:
         return Release();
       case Kind::kTouch:
-        if (level8_ && has_level9_ && prng_.Chance(1, 5))
-          return NotifyHolderCommand{DrawLeases(), DrawHolder()};
-        if (level8_ && has_level9_ && expiring_ == Expiring::kPromptly && prng_.Chance(1, 2)) {
-          return AbandonCommand{DrawLeases(), MaybeTicks(20)};
-        }
         return TouchCommand{DrawLeases(), MaybeTicks(100)};
       case Kind::kBury:
         return Bury();
@@ -688,7 +679,7 @@ class Generator {
   }
   CommandBody CloseHolder() {
     Holder holder = DrawHolder();
-    if (holder.none()) holder = {NodeId(1), incarnation_, NumberOfHolder(holder_base_)};
+    if (holder.none()) holder = VariedHolder({NodeId(1), incarnation_, holder_base_}, kFirstLevel);
     if (level6_ && expiring_ == Expiring::kPromptly && prng_.Chance(1, 2)) {
       const Job* job = oracle_.FindJob(DrawLease().job);
       if (job != nullptr && job->last_try && !job->holder.none()) holder = job->holder;
@@ -696,11 +687,6 @@ class Generator {
     }
     // Holders are never reused, so that there are living ones later.
     if (prng_.Chance(2, 3)) holder_base_ += holders_;
-    if (holder.is_reportable() && expiring_ == Expiring::kPromptly) {
-      ReportCommand report = {.holder = holder};
-      for (int i = 0; i < 8; ++i) report.received.push_back(DrawLease());
-      return report;
-    }
     // What a purge has ended counts as held until it is collected.
     const bool lost = expiring_ == Expiring::kPromptly && prng_.Chance(2, 3);
     return CloseHolderCommand{holder, lost ? HolderEnd::kLost : HolderEnd::kOrderly};

@@ -39,10 +39,13 @@ bool IsServedUnconfirmed(const Caller& caller, const Rule& rule) {
 }
 
 // A rejected renewal or cancel lets a job run without its commit. So these calls may run into debt,
-// which holds back the next enqueues.
+// which holds back the next enqueues. A basic worker's settlements hold back its next jobs alike.
 absl::Duration CallBurstOf(const Rule& rule) {
   if (rule.Has(kYields)) return absl::Milliseconds(500);
-  return rule.action == "/holdfast.v1.Holdfast/SettlePending" ? absl::Minutes(1) : absl::Seconds(1);
+  const bool settles = rule.action == "/holdfast.v1.Holdfast/SettlePending" ||
+                       rule.action == "/holdfast.basic.v1.JobQueue/Delete" ||
+                       rule.action == "/holdfast.basic.v1.JobQueue/Fail";
+  return settles ? absl::Minutes(1) : absl::Seconds(1);
 }
 
 bool FindCatalogCaller(const TokenIndex::Callers& callers, const std::string& key, Login* login) {

@@ -502,7 +502,7 @@ enum class LeasesAtClose : uint8_t {
 enum class EndsHeard : uint8_t {
   kUnsettled = 0,  // expired, deleted by id, purged
   kAll = 1,        // also settled, by whomever and at whichever node
-  kSlots = 2,      // also the notices of a NotifyHolderCommand
+  kSlots = 2,      // the same, for Holder::has_slots. REQUIRES: kLevelOfSlots
 };
 
 // The digest of a stream's secret, for Holder::ReportableNumber. 0: it cannot be reported.

@@ -6,6 +6,9 @@ a failover, although those take longer.
 """
 
 MORE_TESTS = [
+    "//tests/api/basic:cluster_test",
+    "//tests/api/basic:leases_test",
+    "//tests/api/basic:silence_test",
     "//tests/api/cli:habits_test",
     "//tests/api/cli:history_test",
     "//tests/api/cli:keys_test",
@@ -49,6 +52,7 @@ MORE_TESTS = [
     "//tests/api/push:send_back_test",
     "//tests/api/push:topics_test",
     "//tests/api/readme:pages_test",
+    "//tests/api/security:basic_test",
     "//tests/api/security:discovery_test",
     "//tests/api/security:expiry_test",
     "//tests/api/security:identities_test",

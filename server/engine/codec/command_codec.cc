@@ -11,6 +11,7 @@
 #include "server/engine/codec/command_tail.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
+#include "server/engine/codec/holder_command_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/list_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
@@ -157,6 +158,7 @@ bool AcceptLateLeases(CommandBody* body) {
   if (auto* done = std::get_if<DeleteCommand>(body)) rule = &done->rule;
   if (auto* release = std::get_if<ReleaseCommand>(body)) rule = &release->rule;
   if (auto* touch = std::get_if<TouchCommand>(body)) rule = &touch->rule;
+  if (auto* bury = std::get_if<BuryCommand>(body)) rule = &bury->rule;
   if (rule == nullptr || *rule != LeaseRule::kValid) return false;
   *rule = LeaseRule::kLatest;
   return true;
@@ -311,32 +313,6 @@ bool ReadBody(ByteReader* in, SettlePendingCommand* body) {
   return ReadEnum(in, PendingAction::kCancel, &body->action) && ReadLeases(in, &body->leases);
 }
 
-void PutBody(std::string* out, const AbandonCommand& body) {
-  Put(out, body.grace);
-  PutLeases(out, body.leases);
-}
-bool ReadBody(ByteReader* in, AbandonCommand* body) {
-  return Read(in, &body->grace) && ReadLeases(in, &body->leases);
-}
-
-void PutBody(std::string* out, const NotifyHolderCommand& body) {
-  Put(out, body.holder);
-  PutLeases(out, body.leases);
-}
-bool ReadBody(ByteReader* in, NotifyHolderCommand* body) {
-  return Read(in, &body->holder) && ReadLeases(in, &body->leases);
-}
-
-void PutBody(std::string* out, const ReportCommand& body) {
-  PutBytes(out, body.queue);
-  Put(out, body.holder);
-  PutLeases(out, body.received, kReportedLeasesMax);
-}
-bool ReadBody(ByteReader* in, ReportCommand* body) {
-  return in->Bytes(&body->queue) && Read(in, &body->holder) &&
-         ReadLeases(in, &body->received, kReportedLeasesMax);
-}
-
 void PutBody(std::string* out, const KickCommand& body) {
   PutBytes(out, body.queue);
   Put(out, uint64_t{body.bound});
@@ -437,24 +413,6 @@ bool ReadBody(ByteReader* in, ConfigureQueueCommand* body) {
 
 void PutBody(std::string* out, const DeleteQueueCommand& body) { PutBytes(out, body.queue); }
 bool ReadBody(ByteReader* in, DeleteQueueCommand* body) { return in->Bytes(&body->queue); }
-
-void PutBody(std::string* out, const CloseHolderCommand& body) {
-  Put(out, body.holder);
-  if (body.end != HolderEnd::kOrderly) PutEnum(out, body.end);
-}
-bool ReadBody(ByteReader* in, CloseHolderCommand* body) {
-  return Read(in, &body->holder) &&
-         (in->remaining() == 0 ||
-          (ReadEnum(in, HolderEnd::kLeft, &body->end) && body->end != HolderEnd::kOrderly));
-}
-
-void PutBody(std::string* out, const NodeLostCommand& body) {
-  Put(out, body.node);
-  Put(out, body.incarnation);
-}
-bool ReadBody(ByteReader* in, NodeLostCommand* body) {
-  return Read(in, &body->node) && Read(in, &body->incarnation);
-}
 
 void PutBody(std::string* out, const ExpireCommand& body) {
   Put(out, uint64_t{body.max});

@@ -148,6 +148,7 @@ FeatureLevel LevelOfBody(const ReleaseCommand& body) {
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOfBody(const BuryCommand& body) {
+  if (body.rule == LeaseRule::kLatest) return kLevelOfSlots;
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOfBody(const PutScheduleCommand& body) {

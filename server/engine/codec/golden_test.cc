@@ -683,6 +683,7 @@ Lines SlotCommands() {
   return {
       {"command.abandon", EncodeCommand({{}, AbandonCommand{leases, LogDuration::Seconds(30)}})},
       {"command.report", EncodeCommand({{}, ReportCommand{"mail", holder, {leases.front()}}})},
+      {"command.bury_late", EncodeCommand({{}, BuryCommand{leases, {}, {}, LeaseRule::kLatest}})},
       {"command.notify_last", EncodeCommand({{}, NotifyHolderCommand{leases}})},
       {"command.notify_late", EncodeCommand({{}, NotifyHolderCommand{leases, holder}})}};
 }

@@ -7,7 +7,6 @@ namespace holdfast {
 Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard,
                             StreamDigest digest) {
   auto listener = std::make_shared<Listener>();
-  listener->hears_slots = heard == EndsHeard::kSlots;
   {
     absl::MutexLock lock(&listener->mutex);
     listener->ended = std::move(ended);
@@ -17,7 +16,8 @@ Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard 
       leases == LeasesAtClose::kExpire ? outliving_ : incarnation_.load(std::memory_order_relaxed);
   Holder holder = {.node = node_, .incarnation = incarnation, .n = ++last_};
   if (digest != StreamDigest()) holder.n = Holder::ReportableNumber(digest.value());
-  if (heard != EndsHeard::kUnsettled) holder.HearAllEnds();
+  if (heard == EndsHeard::kAll) holder.HearAllEnds();
+  if (heard == EndsHeard::kSlots) holder.GiveSlots();
   listeners_.emplace(holder.n, std::move(listener));
   return holder;
 }
@@ -72,13 +72,13 @@ bool HolderRegistry::IsRepeat(const EndedLease& lease) {
 
 void HolderRegistry::Notify(const EndedLease& lease) {
   if (!IsOfThisRun(lease.holder)) return;
+  // Other listeners would take these notices for an end.
+  if (lease.why >= EndedLease::Why::kLast && !lease.holder.has_slots()) return;
   std::shared_ptr<Listener> listener;
   {
     absl::MutexLock lock(&mutex_);
     const auto it = listeners_.find(lease.holder.n);
     if (it == listeners_.end()) return;
-    // A client chooses the holder of these notices, so others must not take them for an end.
-    if (lease.why >= EndedLease::Why::kLast && !it->second->hears_slots) return;
     if (expects_repeats_.load(std::memory_order_relaxed) && IsRepeat(lease)) return;
     listener = it->second;
   }

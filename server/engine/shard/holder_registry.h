@@ -67,7 +67,6 @@ class HolderRegistry {
     LeaseEndedFn ended ABSL_GUARDED_BY(mutex);
     bool closed ABSL_GUARDED_BY(mutex) = false;
     std::atomic<std::thread::id> caller{};  // the thread in which `ended` runs
-    bool hears_slots = false;               // constant once it is listed
   };
   using Ends = absl::flat_hash_set<std::pair<JobId, LeaseToken>>;
 

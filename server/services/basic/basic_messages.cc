@@ -25,7 +25,7 @@ constexpr int64_t kBasicDedupSeconds = 300;
 // Without a pause, a job that is given back again and again would keep all others waiting.
 constexpr LogDuration kNoFaultDelay = LogDuration::Seconds(1);
 // Above every real start of a node and number of a call, and below the flags of a Holder.
-constexpr uint64_t kBasicLeaseNumberEnd = uint64_t{1} << 60;
+constexpr uint64_t kBasicLeaseNumberEnd = uint64_t{1} << 58;
 
 Violation CheckSeconds(std::string_view field, uint32_t seconds, LogDuration max) {
   return CheckAtMost(field, seconds, static_cast<uint64_t>(max.micros() / 1'000'000));
@@ -44,18 +44,19 @@ bool TakeLeaseNumber(std::string_view* text, uint64_t* number) {
 
 std::string BasicLeaseText(const BasicLease& lease) {
   const Holder& holder = lease.holder;
-  std::string text = absl::StrCat(
-      lease.ref.job.value(), ":", lease.ref.token.value(), ":", holder.node.value(), ":",
-      holder.incarnation % kBasicLeaseNumberEnd, ":", holder.n % kBasicLeaseNumberEnd, ":");
+  std::string text =
+      absl::StrCat(lease.ref.job.value(), ":", lease.ref.token.value(), ":", lease.attempt, ":",
+                   holder.node.value(), ":", holder.incarnation % kBasicLeaseNumberEnd, ":",
+                   holder.n % kBasicLeaseNumberEnd, ":");
   return text.append(lease.queue);
 }
 
 Violation ParseBasicLease(std::string_view text, BasicLease* out) {
   if (text.empty()) return MakeViolation("lease", "is required. Pass the job's field lease");
-  std::array<uint64_t, 5> numbers = {};
+  std::array<uint64_t, 6> numbers = {};
   bool is_valid = true;
   for (uint64_t& number : numbers) is_valid = is_valid && TakeLeaseNumber(&text, &number);
-  const auto [job, token, node, start, call] = numbers;
+  const auto [job, token, attempt, node, start, call] = numbers;
   if (!is_valid || start >= kBasicLeaseNumberEnd || call >= kBasicLeaseNumberEnd ||
       !IsValidQueueName(text)) {
     return MakeViolation("lease",
@@ -63,9 +64,10 @@ Violation ParseBasicLease(std::string_view text, BasicLease* out) {
                          "not its id");
   }
   *out = {.ref = {JobId(job), LeaseToken(token)},
+          .attempt = attempt,
           .holder = {NodeId(node), Holder::OutlivingIncarnation(start), call},
           .queue = text};
-  out->holder.HearAllEnds();
+  out->holder.GiveSlots();
   return nullptr;
 }
 
@@ -154,7 +156,7 @@ absl::Status FillBasicJob(const Grant& grant, const PayloadRef& payload, basic::
   out->set_queue(grant.queue);
   out->set_body(view->body.data(), view->body.size());
   out->set_attempt(job.attempts);
-  out->set_lease(BasicLeaseText({{job.id, job.token}, job.holder, grant.queue}));
+  out->set_lease(BasicLeaseText({{job.id, job.token}, job.attempts, job.holder, grant.queue}));
   if (view->attributes.empty()) return absl::OkStatus();
   v1::Job full;
   FillJobAttributes(*view, &full);

@@ -22,10 +22,11 @@
 
 namespace holdfast {
 
-// All that any node needs to settle a job. Its text is JOB:TOKEN:NODE:START:CALL:QUEUE.
+// All that any node needs to settle a job. Its text is JOB:TOKEN:ATTEMPT:NODE:START:CALL:QUEUE.
 struct BasicLease {
   LeaseRef ref = {};
-  Holder holder = {};  // of the Reserve call: it outlives its node, and hears all ends
+  uint64_t attempt = 0;
+  Holder holder = {};  // of the Reserve call: it has slots, and outlives its node
   // Only for errors and the log. A client can forge it, so the caller's scope still applies.
   std::string_view queue = {};
 };

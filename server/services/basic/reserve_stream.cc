@@ -25,6 +25,8 @@ constexpr absl::Duration kBasicDeadlineMargin = absl::Seconds(2);
 constexpr absl::Duration kBasicReserveWait = absl::Hours(1);
 constexpr absl::Duration kBasicReservePause = absl::Milliseconds(10);
 constexpr absl::Duration kBasicRetryPause = absl::Milliseconds(250);
+// A timer is always set for at most this long, and one that is this late shows a frozen node.
+constexpr absl::Duration kBasicWakeEvery = absl::Seconds(4);
 // After the end: how long the worker waits for its status, and how long commands are repeated.
 constexpr absl::Duration kBasicStatusWait = absl::Seconds(1);
 constexpr absl::Duration kBasicRetryTime = absl::Minutes(1);
@@ -168,7 +170,7 @@ void ReserveStream::Advance() {
     abort_at_ = kNever;
     call_->Abort(why_);
   }
-  if (const MonotonicTime at = NextWake(); at < wake_at_) WakeAt(at);
+  WakeAt(NextWake(), now);
 }
 
 void ReserveStream::Write(MonotonicTime now) {
@@ -306,19 +308,24 @@ MonotonicTime ReserveStream::NextWake() const {
                    reserve_at_ == MonotonicTime() ? kNever : reserve_at_});
 }
 
-// A timer cannot be cancelled, so none is set for longer than a heartbeat.
-void ReserveStream::WakeAt(MonotonicTime at) {
-  const MonotonicTime now = MonotonicTime::Now();
-  at = std::min(at, now + kBasicHeartbeat);
+// A timer cannot be cancelled, so none is set for long.
+void ReserveStream::WakeAt(MonotonicTime at, MonotonicTime now) {
+  at = std::min(at, now + kBasicWakeEvery);
   if (at >= wake_at_) return;
   wake_at_ = at;
   Executor* const loop = call_->loop();
   loop->RunAt(loop->MonotonicMicros() + absl::ToInt64Microseconds(at - now) + 1,
               [this, at, alive = std::weak_ptr(alive_)] {
                 if (alive.expired() || at != wake_at_) return;
+                NoteFreeze();
                 wake_at_ = kNever;
                 Advance();
               });
+}
+
+void ReserveStream::NoteFreeze() {
+  const MonotonicTime now = MonotonicTime::Now();
+  if (wake_at_ + kBasicWakeEvery < now) thawed_at_ = now;
 }
 
 void ReserveStream::OnCancel() {
@@ -328,6 +335,10 @@ void ReserveStream::OnCancel() {
     presence_->Lost();
   }
   End(stays ? Phase::kExtending : Phase::kAbandoning, grpc::Status::CANCELLED);
+  // A worker gives up on a frozen node, and goes on with its jobs. So their leases stay as they
+  // are.
+  NoteFreeze();
+  if (!by_node && MonotonicTime::Now() < thawed_at_ + kBasicWakeEvery) abandon_at_ = kNever;
   Advance();
 }
 

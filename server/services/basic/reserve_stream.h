@@ -59,7 +59,8 @@ class ReserveStream final : private rpc::Observer, private LastingCall {
   // Tells the connection and the list of workers what the worker holds.
   void Publish(size_t jobs);
   MonotonicTime NextWake() const;
-  void WakeAt(MonotonicTime at);
+  void WakeAt(MonotonicTime at, MonotonicTime now);
+  void NoteFreeze();
 
   // Runs `change` and then Advance on the loop, unless the call is done by then. Any thread.
   template <class Change>
@@ -103,6 +104,7 @@ class ReserveStream final : private rpc::Observer, private LastingCall {
   MonotonicTime abort_at_ = kNever;
   MonotonicTime give_up_at_ = kNever;  // no command is repeated after this
   MonotonicTime wake_at_ = kNever;     // of the earliest timer
+  MonotonicTime thawed_at_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace holdfast

@@ -14,20 +14,23 @@ namespace {
 // The full API has FAILED_PRECONDITION for this reason, which callers take for their own bug.
 constexpr Answer kSettledTooLate = {absl::StatusCode::kAborted, "LEASE_INVALID", "-", 409, ""};
 
-// How the job's current attempt has ended. nullopt: it left no failure record.
-std::optional<FailureCause> EndOfAttempt(const JobView& view) {
-  if (view.failures.empty() || view.failures.back().attempt != view.job.attempts) {
-    return std::nullopt;
+// A job keeps its first failure record and its last four.
+constexpr uint32_t kKeptFailureRecords = 5;
+
+// How this attempt has ended. nullopt: it has no failure record.
+std::optional<FailureCause> EndOfAttempt(const JobView& view, uint64_t attempt) {
+  std::optional<FailureCause> end;
+  for (const FailureRecord& record : view.failures) {
+    if (record.attempt == attempt) end = record.cause;
   }
-  return view.failures.back().cause;
+  return end;
 }
 
-std::string ObstacleOfLateSettlement(const Job& job, LeaseToken token) {
+std::string ObstacleOfLateSettlement(const Job& job) {
   if (job.state == JobState::kBuried) {
     return absl::StrCat("it is buried. See holdfast why ", job.id.value());
   }
-  if (job.token != token) return "it was handed out again, so its work may be done twice";
-  return "it has been taken up again, so its work may be done twice";
+  return "it was handed out again, so its work may be done twice";
 }
 
 }  // namespace
@@ -59,7 +62,9 @@ void SettleCall::Settle(OutcomeCode) { Execute(settlement_.body, &SettleCall::Se
 void SettleCall::Settled(OutcomeCode code) {
   if (code == OutcomeCode::kOk) return Finish();
   if (code != OutcomeCode::kLeaseInvalid) return FreeSlot();
-  engine_->Ask(JobQuery{.job = settlement_.lease.ref.job, .failures_max = 1, .with_payload = false},
+  engine_->Ask(JobQuery{.job = settlement_.lease.ref.job,
+                        .failures_max = kKeptFailureRecords,
+                        .with_payload = false},
                [this](const JobResult& found) { SettleLate(found); });
 }
 
@@ -71,35 +76,23 @@ void SettleCall::SettleLate(const JobResult& found) {
   if (found.jobs.empty()) return FreeSlot();
   const LeaseRef& lease = settlement_.lease.ref;
   const JobView& view = found.jobs.front();
-  const bool is_latest = view.job.token == lease.token;
-  const std::optional<FailureCause> end = is_latest ? EndOfAttempt(view) : std::nullopt;
+  const std::optional<FailureCause> end = EndOfAttempt(view, settlement_.lease.attempt);
   // A job can still be reserved for a moment after its lease has ended.
-  has_expired_ = !is_latest || view.job.state == JobState::kReserved ||
+  has_expired_ = (view.job.state == JobState::kReserved && view.job.token == lease.token) ||
                  end == FailureCause::kLeaseExpired || end == FailureCause::kWorkerLost;
-  obstacle_ = ObstacleOfLateSettlement(view.job, lease.token);
-  if (auto* const deletion = std::get_if<DeleteCommand>(&settlement_.body)) {
+  obstacle_ = ObstacleOfLateSettlement(view.job);
+  CommandBody& body = settlement_.body;
+  if (auto* const deletion = std::get_if<DeleteCommand>(&body)) {
     deletion->rule = LeaseRule::kLatest;
-    return Execute(*deletion, &SettleCall::SettledLate);
-  }
-  auto* const release = std::get_if<ReleaseCommand>(&settlement_.body);
-  const bool has_failed = end == FailureCause::kFailed || end == FailureCause::kBuried;
-  const bool is_repeat = has_failed && (release != nullptr || view.job.state == JobState::kBuried);
-  if (is_repeat) return FreeSlot();
-  if (release != nullptr) {
+  } else if (end == FailureCause::kBuried) {
+    return FreeSlot();  // a repeat
+  } else if (auto* const release = std::get_if<ReleaseCommand>(&body)) {
+    if (end == FailureCause::kFailed) return FreeSlot();  // a repeat
     release->rule = LeaseRule::kLatest;
-    return Execute(*release, &SettleCall::SettledLate);
+  } else {
+    std::get<BuryCommand>(body).rule = LeaseRule::kLatest;
   }
-  // A bury takes no late lease.
-  Execute(TouchCommand{.leases = {lease}, .lease = {}, .rule = LeaseRule::kLatest},
-          &SettleCall::Resumed);
-}
-
-void SettleCall::Resumed(OutcomeCode code) {
-  if (code == OutcomeCode::kOk) return Execute(settlement_.body, &SettleCall::SettledLate);
-  if (code == OutcomeCode::kReservedCap) {
-    obstacle_ = "its queue or group is at its limit of reserved jobs, so it will run again";
-  }
-  SettledLate(code);
+  Execute(body, &SettleCall::SettledLate);
 }
 
 void SettleCall::SettledLate(OutcomeCode code) {

@@ -41,7 +41,6 @@ class SettleCall {
   void Settle(OutcomeCode = {});
   void Settled(OutcomeCode code);
   void SettleLate(const JobResult& found);
-  void Resumed(OutcomeCode code);
   void SettledLate(OutcomeCode code);
   void FreeSlot();
   void Finish(OutcomeCode = {});

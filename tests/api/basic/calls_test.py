@@ -96,6 +96,9 @@ class Calls(unittest.TestCase):
         node.call("KickJobs", job_ids=[bad])
         second = worker.take()
         self.assertEqual((second.id, second.attempt), (bad, 2))
+        node.basic("Fail", lease=first.lease)  # a very late repeat
+        self.assertEqual(node.state(bad), "reserved")
+        self.assertNotIn("settled_late", node.log_tail())
         for _ in range(2):
             node.basic("Fail", lease=second.lease, delay_seconds=0)
         self.assertEqual(node.state(bad), "buried")
@@ -160,6 +163,17 @@ class Calls(unittest.TestCase):
         self.assertTrue(all(len(response.jobs) == 1 or response.ByteSize() <= MIB
                             for response in worker.responses))
         self.assertIn(2, [len(response.jobs) for response in worker.responses])
+
+    def test_a_run_arrives_one_job_at_a_time(self) -> None:
+        node = self.node
+        node.text("queue set q --group-runs")
+        ids = [node.add(group=group) for group in "aab"]
+        worker = node.worker(slots=4)
+        first, other = worker.take(), worker.take()
+        self.assertEqual([first.id, other.id], [ids[0], ids[2]])
+        node.assert_gets_nothing(worker, ids[1])
+        node.basic("Delete", lease=first.lease)
+        self.assertEqual(worker.take().id, ids[1])
 
     def test_a_worker_on_a_topic_is_logged(self) -> None:
         node = self.node

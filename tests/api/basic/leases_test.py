@@ -34,7 +34,7 @@ class Leases(unittest.TestCase):
         node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h")
         worker = node.worker(max_run_seconds=2)
         # The lease is shorter than the run time, and then longer.
-        for lease, ending in [("1s", "Delete"), ("1h", "Fail")]:
+        for lease, ending in [("1s", "Delete"), ("3600s", "Fail")]:
             job_id = node.call("Enqueue", queue="q", jobs=[{"lease": lease}])["results"][0]["job_id"]
             job = worker.take()
             node.await_state(job_id, "delayed")
@@ -48,8 +48,8 @@ class Leases(unittest.TestCase):
 
     def test_a_late_permanent_failure_buries(self) -> None:
         node = self.node
-        node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h")
-        job_id = node.add()
+        node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h --group-runs")
+        job_id = node.add(group="tenant")
         job = node.worker(max_run_seconds=1).take()
         node.await_state(job_id, "delayed")
         node.basic("Fail", lease=job.lease, permanent=True, error="no such user")
@@ -72,7 +72,7 @@ class Leases(unittest.TestCase):
 
     def test_a_worker_that_leaves_has_30_seconds_at_most(self) -> None:
         node = self.node
-        job_id = node.call("Enqueue", queue="q", jobs=[{"lease": "1h"}])["results"][0]["job_id"]
+        job_id = node.call("Enqueue", queue="q", jobs=[{"lease": "3600s"}])["results"][0]["job_id"]
         worker = node.worker()
         job = worker.take()
         worker.call.cancel()
@@ -80,6 +80,19 @@ class Leases(unittest.TestCase):
         node.basic("Delete", lease=job.lease)
         self.assertEqual(node.jobs_left(), 0)
         self.assertNotIn("settled_late", node.log_tail())
+
+    def test_a_node_that_thaws_leaves_the_lease_alone(self) -> None:
+        node = self.node
+        job_id = node.call("Enqueue", queue="q", jobs=[{"lease": "3600s"}])["results"][0]["job_id"]
+        worker = node.worker()
+        worker.take()
+        node.signal(signal.SIGSTOP)
+        frozen = time.monotonic()
+        wait_until(lambda: time.monotonic() > frozen + 9)
+        worker.call.cancel()
+        node.signal(signal.SIGCONT)
+        wait_until(lambda: node.ask("workers")["workers"][0]["state"] != "active")
+        self.assertGreater(node.lease_left(job_id), 3000)
 
     def test_deployments_bury_no_job_but_a_job_that_kills_its_workers_ends(self) -> None:
         node = self.node

@@ -70,6 +70,16 @@ class BasicApi(InFolder):
         call.cancel()
         wait_until(lambda: client.code("JobQueue/Reserve", slots=1001) == "INVALID_ARGUMENT")
 
+    def test_a_rate_slows_a_worker_down_but_refuses_no_settlement(self) -> None:
+        ids = [self.add() for _ in range(15)]
+        limits = {"calls_per_second": 10}
+        client = self.node.grpc(self.node.token("worker", "work:mail", limits=limits))
+        call = reserve(client)
+        for job_id in ids:
+            (job,) = next(call)["jobs"]
+            self.assertEqual((job["id"], client.code("JobQueue/Delete", lease=job["lease"])),
+                             (job_id, "OK"))
+
     def test_quotas_stop_the_producer(self) -> None:
         for name, limits in [("stored", {"stored_jobs": 3}), ("rate", {"calls_per_second": 1})]:
             client = self.node.grpc(self.node.token(name, f"enqueue:{name}", limits=limits))

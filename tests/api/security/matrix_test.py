@@ -120,7 +120,7 @@ class Matrix(InFolder):
             pair = {"source_queue": "mail", "target_queue": "mail"}
             return pair | {"all": True} if "all" in fields else pair
         if name in ("JobQueue/Delete", "JobQueue/Fail"):
-            return {"lease": "{job_id}:{token}:1:1:1:mail".format(**node.add_lease("mail"))}
+            return {"lease": "{job_id}:{token}:1:1:1:1:mail".format(**node.add_lease("mail"))}
         if name == "Holdfast/ReportLeases":
             key = bytes(16) + b"\x01" + b"\x81" + b"\x80" * 7 + b"\x40\x00"
             return {"stream_key": base64.b64encode(key).decode(), "queues": ["mail"]}

@@ -1,0 +1,52 @@
+#include "server/engine/codec/holder_command_codec.h"
+
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/list_codec.h"
+
+namespace holdfast {
+
+void PutBody(std::string* out, const AbandonCommand& body) {
+  field_codec::Put(out, body.grace);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, AbandonCommand* body) {
+  return field_codec::Read(in, &body->grace) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const NotifyHolderCommand& body) {
+  field_codec::Put(out, body.holder);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, NotifyHolderCommand* body) {
+  return field_codec::Read(in, &body->holder) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const ReportCommand& body) {
+  PutBytes(out, body.queue);
+  field_codec::Put(out, body.holder);
+  PutLeases(out, body.received, kReportedLeasesMax);
+}
+bool ReadBody(ByteReader* in, ReportCommand* body) {
+  return in->Bytes(&body->queue) && field_codec::Read(in, &body->holder) &&
+         ReadLeases(in, &body->received, kReportedLeasesMax);
+}
+
+void PutBody(std::string* out, const CloseHolderCommand& body) {
+  field_codec::Put(out, body.holder);
+  if (body.end != HolderEnd::kOrderly) field_codec::PutEnum(out, body.end);
+}
+bool ReadBody(ByteReader* in, CloseHolderCommand* body) {
+  return field_codec::Read(in, &body->holder) &&
+         (in->remaining() == 0 || (field_codec::ReadEnum(in, HolderEnd::kLeft, &body->end) &&
+                                   body->end != HolderEnd::kOrderly));
+}
+
+void PutBody(std::string* out, const NodeLostCommand& body) {
+  field_codec::Put(out, body.node);
+  field_codec::Put(out, body.incarnation);
+}
+bool ReadBody(ByteReader* in, NodeLostCommand* body) {
+  return field_codec::Read(in, &body->node) && field_codec::Read(in, &body->incarnation);
+}
+
+}  // namespace holdfast
