@@ -30,7 +30,7 @@ func newAttempt(w *Worker, message *pb.Job) *attempt {
 	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
 	a.job = newRawJob(a)
 	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
-	w.leases.Store(keyOf(message.Lease), a.lease)
+	w.leases.add(a.lease)
 	return a
 }
 
@@ -203,7 +203,7 @@ func (a *attempt) finish(verdict Verdict, count func(Outcome)) {
 	defer count(verdict.outcome)
 	defer a.lease.cancel(nil)
 	a.lease.end()
-	a.w.leases.Delete(keyOf(a.lease.job.Lease))
+	a.w.leases.end(a.lease, verdict.outcome)
 	if verdict.outcome == Done && a.lease.job.StepCount > 0 {
 		a.w.rows.take(a.lease.job.Id)
 	}

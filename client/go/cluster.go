@@ -62,24 +62,23 @@ func (c *cluster) canLeave(n *node) bool { return n.hinted || len(c.nodes) > 1 }
 
 // leave sends later calls elsewhere. Concurrent failures at one node move on only once.
 func (c *cluster) leave(n *node) {
-	if n.hinted {
-		c.routes.avoid(n)
-	} else if i := c.current.Load(); c.nodes[i] == n {
+	c.routes.avoid(n)
+	if i := c.current.Load(); c.nodes[i].address == n.address {
 		c.current.CompareAndSwap(i, (i+1)%int32(len(c.nodes)))
 	}
 }
 
-// hasFasterNode reports whether an endpoint other than n responds well within a probe's time.
-func (c *cluster) hasFasterNode(ctx context.Context, n *node) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout/2)
+// hasFasterNode reports whether an endpoint other than n responds within the limit.
+func (c *cluster) hasFasterNode(ctx context.Context, n *node, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var found atomic.Bool
 	for _, other := range c.nodes {
-		if other == n {
+		if other.address == n.address {
 			continue
 		}
 		go func() {
-			if _, err := other.probe(ctx, ""); err == nil || other.conn.outcome(err).Reason != "" {
+			if _, err := other.probe(ctx, "", limit); err == nil || other.conn.outcome(err).Reason != "" {
 				found.Store(true)
 				cancel()
 			}
@@ -178,7 +177,11 @@ func (c *cluster) attempt(ctx context.Context, n *node, call *call, usual time.D
 		failure = c.sendOverlapping(ctx, n, call, limit)
 	default:
 		limited, cancel := context.WithTimeout(ctx, limit+call.wait)
-		failure = c.send(limited, n, call)
+		if call.mayOverlap() {
+			failure = c.sendWithCopy(limited, n, call)
+		} else {
+			failure = c.send(limited, n, call)
+		}
 		cancel()
 	}
 	now := time.Now()

@@ -19,7 +19,19 @@ const libraryName = "holdfast-go"
 const (
 	watchInterval = 250 * time.Millisecond
 	hintInterval  = time.Second
-	quietMax      = 3 * time.Second // Then the node is probed, because keepalive takes 14 s.
+)
+
+// A vigil says when to leave a silent stream, because keepalive takes 14 s.
+type vigil struct {
+	quiet time.Duration // Then the stream's node is probed.
+	probe time.Duration // Then the other nodes are.
+	other time.Duration // The stream is left if one of them responds within this, and its node not.
+}
+
+var (
+	quickVigil = vigil{quiet: time.Second, probe: 400 * time.Millisecond, other: 250 * time.Millisecond}
+	// For a stream whose end releases the running jobs.
+	patientVigil = vigil{quiet: 3 * time.Second, probe: probeTimeout, other: probeTimeout / 2}
 )
 
 var (
@@ -90,8 +102,11 @@ func newFeed(w *Worker, intake intake, queues ...string) *feed {
 	}
 	if w.options.ReleaseOnDisconnect { // Moving this stream would release the running jobs.
 		f.subscribe.OnDisconnect = pb.OnDisconnect_ON_DISCONNECT_RELEASE
-	} else if len(f.subscribe.Queues) == 1 {
-		f.follows = f.subscribe.Queues[0]
+		return f
+	}
+	f.subscribe.ReportsLeases = true
+	if len(queues) == 1 {
+		f.follows = queues[0]
 	}
 	return f
 }
@@ -168,28 +183,62 @@ func (f *feed) serve(l *link) error {
 
 // watch ends the stream if its node falls silent, and closes moved if the stream belongs elsewhere.
 func (f *feed) watch(ctx context.Context, l *link, moved chan<- struct{}) {
-	heard, checked := l.messages.Load(), time.Now()
+	v := quickVigil
+	if f.w.options.ReleaseOnDisconnect {
+		v = patientVigil
+	}
+	heard, heardAt, probedAt := l.messages.Load(), time.Now(), time.Now()
 	for sleep(ctx, watchInterval) {
 		leader := f.cluster.routes.find(f.follows)
 		if leader != nil && leader.address != l.node.address || l.node.closing.Load() {
 			close(moved)
 			return
 		}
-		busy := l.messages.Load() != heard
-		if since := time.Since(checked); since < hintInterval || !busy && since < quietMax {
+		if messages := l.messages.Load(); messages != heard {
+			heard, heardAt = messages, time.Now().Add(-watchInterval)
+		}
+		isQuiet := time.Since(heardAt) >= v.quiet && f.cluster.canLeave(l.node)
+		wantsHint := l.hasHints && time.Since(probedAt) >= hintInterval && probedAt.Before(heardAt)
+		if !isQuiet && !wantsHint {
 			continue
 		}
-		heard, checked = l.messages.Load(), time.Now()
-		if busy && !l.hasHints || !busy && !f.cluster.canLeave(l.node) {
-			continue
-		}
-		header, err := l.node.probe(ctx, f.follows)
-		f.cluster.routes.learn(f.follows, readHint(header))
-		silent := status.Code(err) == codes.DeadlineExceeded && l.messages.Load() == heard
-		if silent && f.cluster.hasFasterNode(ctx, l.node) {
+		if f.isSilent(ctx, l, v) {
+			f.cluster.leave(l.node) // Before the reader reports its leases.
 			l.cancel(errSilent)
 		}
+		heardAt, probedAt = time.Now(), time.Now()
 	}
+}
+
+// isSilent probes the stream's node, and learns its hint. In an evenly slow cluster, it is false.
+func (f *feed) isSilent(ctx context.Context, l *link, v vigil) bool {
+	heard, responded := l.messages.Load(), make(chan struct{})
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		header, err := l.node.probe(ctx, f.follows, probeTimeout+v.probe+v.other)
+		f.cluster.routes.learn(f.follows, readHint(header))
+		if status.Code(err) != codes.DeadlineExceeded {
+			close(responded)
+		}
+	}()
+	respondsWithin := func(wait time.Duration) bool {
+		select {
+		case <-responded:
+			return true
+		case <-time.After(wait):
+			return l.messages.Load() != heard
+		}
+	}
+	if respondsWithin(v.probe) {
+		return false
+	}
+	if !f.cluster.hasFasterNode(ctx, l.node, v.other) {
+		// The others may be slow too, or may have needed a connection first.
+		return !respondsWithin(probeTimeout-v.probe) &&
+			f.cluster.hasFasterNode(ctx, l.node, probeTimeout/2) && !respondsWithin(0)
+	}
+	return !respondsWithin(v.other)
 }
 
 func (f *feed) close() {

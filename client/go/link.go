@@ -33,7 +33,7 @@ type link struct {
 	stopped   chan struct{}
 }
 
-// openLink subscribes without credits, so that giving up on a slow node strands no job.
+// openLink subscribes without credits, so that no job is leased before the stream can be reported.
 func openLink(f *feed, n *node) (*link, error) {
 	w, subscribe, follows := f.w, f.subscribe, f.follows
 	l := &link{
@@ -68,11 +68,17 @@ func openLink(f *feed, n *node) (*link, error) {
 	h := readHint(header)
 	l.hasHints, l.canSkip = h.shards > 0, first.Window.GetSkipsQueues()
 	w.client.cluster.routes.learn(follows, h)
-	go l.read(first)
+	go func() {
+		// After an orderly end, the node has given back what it did not send.
+		if key := first.Window.GetStreamKey(); l.read(first) != io.EOF && len(key) > 0 {
+			w.leases.report(f.cluster, key, subscribe.Queues)
+		}
+	}()
 	return l, nil
 }
 
-func (l *link) read(response *pb.WorkResponse) {
+// read returns the error of the stream.
+func (l *link) read(response *pb.WorkResponse) error {
 	drain := sync.OnceFunc(func() { close(l.draining) })
 	stop := sync.OnceFunc(func() { close(l.stopped) })
 	var err error
@@ -83,10 +89,10 @@ func (l *link) read(response *pb.WorkResponse) {
 		l.credits.Add(-int64(len(response.Jobs)))
 		l.intake.changed().signal()
 		for _, cancelled := range response.Cancelled {
-			if held, ok := l.w.leases.Load(keyOf(cancelled.Lease)); ok && cancelled.LeaseContinues {
-				held.(*lease).requestCancel()
-			} else if ok {
-				held.(*lease).lose(causeOfNotice(cancelled.Reason))
+			if held := l.w.leases.find(cancelled.Lease); held != nil && cancelled.LeaseContinues {
+				held.requestCancel()
+			} else if held != nil {
+				held.lose(causeOfNotice(cancelled.Reason))
 			}
 		}
 		if response.Drain != nil {
@@ -97,6 +103,7 @@ func (l *link) read(response *pb.WorkResponse) {
 		}
 	}
 	l.cancel(err)
+	return err
 }
 
 // topUp asks for as many jobs as fit, and reports a change of health or of the skipped queues.

@@ -128,8 +128,10 @@ func sendOn(ctx context.Context, conn *channel, call *call) (header metadata.MD,
 }
 
 // probe checks that the node answers, and returns its leader hint for a queue.
-func (n *node) probe(ctx context.Context, queue string) (header metadata.MD, err error) {
-	ctx, cancel := context.WithTimeout(askForHint(ctx, queue), probeTimeout)
+func (n *node) probe(
+	ctx context.Context, queue string, limit time.Duration,
+) (header metadata.MD, err error) {
+	ctx, cancel := context.WithTimeout(askForHint(ctx, queue), limit)
 	defer cancel()
 	admin := pb.NewAdminClient(n.conn)
 	info, err := admin.GetNodeInfo(ctx, &pb.GetNodeInfoRequest{}, grpc.Header(&header))

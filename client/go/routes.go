@@ -123,7 +123,7 @@ func (r *routes) learn(key string, h hint) {
 }
 
 func (r *routes) check(l *leader, key, clusterID string) {
-	header, err := l.node.probe(context.Background(), key)
+	header, err := l.node.probe(context.Background(), key, probeTimeout)
 	if err != nil || readHint(header).cluster != clusterID {
 		l.node.close()
 		return

@@ -50,7 +50,7 @@ type Worker struct {
 	queues     *queueCache
 	settler    *settler
 	rows       rowCache
-	leases     sync.Map // From leaseKey to *lease.
+	leases     heldLeases
 	nodes      sync.Map // From each connected *feed to the address of its node.
 
 	// Run sets these.
