@@ -18,63 +18,97 @@ type attempt struct {
 	job    *RawJob
 	lease  *lease
 	ctx    context.Context // Ends when the lease is lost, or the worker cancels its handlers.
-	place  *place          // Nil for a job without a group.
-	ticket ticket
+	cancel context.CancelCauseFunc
+	slots  *slots
+	place  *place // Nil for a job without a group.
 	tail   logTail
 	flow   workflow
 }
 
 // newAttempt starts to renew the job's lease. The caller must end the attempt with finish.
 func newAttempt(w *Worker, message *pb.Job) *attempt {
-	ctx, cancel := context.WithCancelCause(w.working)
-	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
+	a := &attempt{w: w, slots: w.pools.of(message.Queue)}
+	a.ctx, a.cancel = context.WithCancelCause(w.working)
+	a.lease = keepLease(w.settler, message, a.interrupt)
 	a.job = newRawJob(a)
 	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
 	w.leases.add(a.lease)
 	return a
 }
 
-// startAttempt does not block. Jobs get their slots in the order of these calls.
-func startAttempt(w *Worker, slots *slots, message *pb.Job) {
+// startAttempt does not block. Jobs get their slots in the order of these calls. A job that only
+// waits for a slot, or for its delete, has no goroutine.
+func startAttempt(w *Worker, message *pb.Job) {
 	a := newAttempt(w, message)
-	slots.arrive()
+	a.slots.arrive()
 	var ahead *place
 	if a.place, ahead = w.runs.join(message); ahead == nil {
-		a.requestSlot(slots)
-	} else {
-		w.blocked.addInLine(message.Queue, 1)
+		a.requestSlot()
+		return
 	}
+	w.blocked.addInLine(message.Queue, 1)
 	go func() {
-		verdict := Snooze(0)
-		if a.awaitTurn(slots, ahead) {
-			verdict = w.supervise(a.ctx, message.Queue, a)
+		if a.waitInLine(ahead) {
+			a.requestSlot()
+		} else {
+			a.forgo()
 		}
-		slots.release(a.ticket)
-		a.finish(a.settle(verdict), slots.end)
 	}()
 }
 
-func (a *attempt) requestSlot(slots *slots) {
-	a.ticket = slots.request()
+func (a *attempt) requestSlot() {
+	a.slots.request(a)
 	if a.place != nil {
 		close(a.place.queued)
 	}
+	if !a.mayStart() && a.slots.withdraw(a) {
+		go a.forgo()
+	}
 }
 
-// awaitTurn returns false if the job must go back without running.
-func (a *attempt) awaitTurn(slots *slots, ahead *place) bool {
-	if ahead != nil {
-		if !a.waitInLine(ahead) {
-			return false
+func (a *attempt) mayStart() bool { return a.ctx.Err() == nil && a.w.taking.Err() == nil }
+
+func (a *attempt) interrupt(cause error) {
+	if a.cancel(cause); a.slots.withdraw(a) {
+		go a.forgo()
+	}
+}
+
+// forgo gives back a job that has no slot.
+func (a *attempt) forgo() {
+	a.slots.release(false)
+	a.finish(a.settle(Snooze(0)), a.slots.end)
+}
+
+func (a *attempt) grant() {
+	go func() {
+		if a.mayStart() {
+			a.w.supervise(a.ctx, a.lease.job.Queue, a, a.leaveSlot)
+		} else {
+			a.leaveSlot(Snooze(0))
 		}
-		a.requestSlot(slots)
+	}()
+}
+
+func (a *attempt) leaveSlot(verdict Verdict) {
+	a.slots.release(true)
+	output := a.job.end()
+	verdict, request := a.flow.overrule(a.storeLastRows(verdict))
+	// OnOutcome may block, so it needs a goroutine for each job.
+	if verdict.outcome != Done || request != nil || !output.isEmpty() || a.keepsResult() ||
+		a.w.options.OnOutcome != nil || a.endedEarly() != nil {
+		a.finish(a.send(verdict, request, output), a.slots.end)
+		return
 	}
-	select {
-	case <-a.ticket:
-	case <-a.ctx.Done():
-	case <-a.w.taking.Done():
-	}
-	return a.ctx.Err() == nil && a.w.taking.Err() == nil
+	a.job.isDone.Store(true)
+	a.w.settler.deletes.Go(a.lease.job.Queue, doneJob{job: a.lease.job}, 0, a.deleted)
+}
+
+func (a *attempt) deleted(answer leaseAnswer, _ error) { a.finish(answer.ofDelete(), a.slots.end) }
+
+// keepsResult includes a job with a dedup key, because a later enqueue may turn its record on.
+func (a *attempt) keepsResult() bool {
+	return a.lease.job.KeepsRecord || a.lease.job.DedupKey != ""
 }
 
 // waitInLine releases a cancelled job at once, but keeps its place for the sake of those behind it.
@@ -97,6 +131,10 @@ func (a *attempt) run(ctx context.Context) error {
 func (a *attempt) settle(verdict Verdict) Verdict {
 	output := a.job.end()
 	verdict, request := a.flow.overrule(a.storeLastRows(verdict))
+	return a.send(verdict, request, output)
+}
+
+func (a *attempt) send(verdict Verdict, request *pb.CompleteRequest, output output) Verdict {
 	if verdict.outcome == Done && a.endedEarly() == nil {
 		a.job.isDone.Store(true)
 		verdict, request = a.complete(verdict, output, request), nil
@@ -175,8 +213,7 @@ func (a *attempt) complete(verdict Verdict, output output, check *pb.CompleteReq
 	}
 	job, unfinished := a.lease.job, inspect.Unfinished(output.result)
 	var result *pb.WorkResult
-	// A later enqueue with the same dedup key may turn the record on.
-	if job.KeepsRecord || job.DedupKey != "" || unfinished != nil {
+	if a.keepsResult() || unfinished != nil {
 		result = a.w.client.resultOf(job.Queue, output.result)
 	}
 	// A user's codec may run an iterator to its end, and then nothing is unfinished.
@@ -201,7 +238,7 @@ func (a *attempt) complete(verdict Verdict, output output, check *pb.CompleteReq
 // finish reports the verdict that has taken effect, and then passes its outcome to count.
 func (a *attempt) finish(verdict Verdict, count func(Outcome)) {
 	defer count(verdict.outcome)
-	defer a.lease.cancel(nil)
+	defer a.cancel(nil)
 	a.lease.end()
 	a.w.leases.end(a.lease, verdict.outcome)
 	if verdict.outcome == Done && a.lease.job.StepCount > 0 {

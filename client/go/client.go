@@ -26,6 +26,7 @@ type Client struct {
 	settings
 	cluster  *cluster
 	enqueues share.Calls[*pb.JobSpec, sharedResult]
+	async    asyncEnqueues
 	zeros    readZeros
 	renewals pendingRenewals
 
@@ -54,6 +55,7 @@ func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	}
 	c.warnOfPlainToken(addresses)
 	c.enqueues.Send, c.enqueues.Timeout = c.sendShared, c.timeout
+	c.async.calls.Send, c.async.calls.Timeout = c.sendAsync, c.timeout
 	return c, nil
 }
 
@@ -67,8 +69,11 @@ func MustConnect(endpoints string, options ...ClientOption) *Client {
 }
 
 // Close ends all calls and workers with [ErrClosed]. For a graceful stop, end the workers first.
-// Calls for a [PendingJob] get up to 3 s to finish.
+// Calls for a [PendingJob] get up to 3 s to finish, and [Client.EnqueueAsync] gets the client's
+// timeout.
 func (c *Client) Close() error {
+	c.async.await(c.timeout)
+	defer c.async.await(time.Second) // The rest learn of ErrClosed.
 	c.awaitPendingCalls()
 	c.renewals.warnOfOpen(c)
 	c.cluster.close()

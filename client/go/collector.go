@@ -144,7 +144,8 @@ func (c *collector) run() {
 			c.slots.releaseCall(slot)
 			slot, granted = nil, false
 		case slot == nil && next != nil:
-			slot = c.slots.request()
+			slot = make(ticket)
+			c.slots.request(slot)
 		}
 		select {
 		case <-slot:

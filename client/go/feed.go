@@ -58,7 +58,7 @@ type singleJobs struct {
 
 func (s singleJobs) receive(jobs []*pb.Job) {
 	for _, job := range jobs {
-		startAttempt(s.w, s.slots, job)
+		startAttempt(s.w, job)
 	}
 }
 

@@ -71,6 +71,10 @@ type output struct {
 	failure       error // From Fail.
 }
 
+func (o output) isEmpty() bool {
+	return o.result == nil && len(o.followUps) == 0 && o.rejection == nil && o.refusal == nil
+}
+
 func newRawJob(a *attempt) *RawJob {
 	m := a.lease.job
 	path := m.Attributes[pathAttribute]

@@ -81,7 +81,9 @@ func (call *jobsCall) supervise() Verdict {
 			}
 		})()
 	}
-	return call.c.w.supervise(ctx, call.c.queue, call)
+	judged := make(chan Verdict, 1)
+	go call.c.w.supervise(ctx, call.c.queue, call, func(verdict Verdict) { judged <- verdict })
+	return <-judged
 }
 
 func (call *jobsCall) run(ctx context.Context) error {

@@ -39,6 +39,14 @@ func (p *pools) countSlots(queues []string) {
 	}
 }
 
+func (p *pools) giveBackWaiting() {
+	for _, s := range p.all {
+		for _, job := range s.withdrawJobs() {
+			go job.forgo()
+		}
+	}
+}
+
 func (p *pools) isStuck(abandoned int) bool { return abandoned >= max(int(p.slots.Load()), 1) }
 
 // awaitIdle returns the number of jobs that have not ended in time.

@@ -105,8 +105,12 @@ func (s *settler) complete(
 	done := doneJob{job, result}
 	// Do fails only when its context ends.
 	answer, _ := s.deletes.Do(context.Background(), job.Queue, done, len(result.GetValue()))
-	if answer.err != nil {
-		return Verdict{outcome: Lost, cause: answer.err}
+	return answer.ofDelete()
+}
+
+func (a leaseAnswer) ofDelete() Verdict {
+	if a.err != nil {
+		return Verdict{outcome: Lost, cause: a.err}
 	}
 	return Skip()
 }

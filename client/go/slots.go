@@ -18,7 +18,7 @@ type slots struct {
 	mu                      sync.Mutex
 	held, running, settling int
 	collected               int // The unfinished jobs of all collectors.
-	line                    []ticket
+	line                    []claim
 	outcomes                map[Outcome]uint64
 }
 
@@ -34,8 +34,16 @@ func (w wakeUp) signal() {
 	}
 }
 
-// A ticket is closed when its job has a slot.
+// A claim waits in line for a slot.
+type claim interface {
+	// grant is called under the lock of the slots.
+	grant()
+}
+
+// A ticket is closed when its call has a slot.
 type ticket chan struct{}
+
+func (t ticket) grant() { close(t) }
 
 func newSlots(concurrency, prefetch int) *slots {
 	return &slots{
@@ -50,48 +58,68 @@ func (s *slots) arrive() {
 	s.held++
 }
 
-func (s *slots) request() ticket {
+func (s *slots) request(c claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := make(ticket)
-	s.line = append(s.line, t)
+	s.line = append(s.line, c)
 	s.grant()
-	return t
 }
 
 func (s *slots) grant() {
 	if len(s.line) > 0 && s.running < s.concurrency {
-		close(s.line[0])
-		s.line = s.line[1:]
+		s.line[0].grant()
+		s.line[0], s.line = nil, s.line[1:]
 		s.running++
 	}
 }
 
-// release frees a job's slot or its place in line. t is nil if the job has requested none.
-func (s *slots) release(t ticket) {
+// withdraw returns false if the claim is not in line.
+func (s *slots) withdraw(c claim) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.free(t)
+	place := slices.Index(s.line, c)
+	if place >= 0 {
+		s.line = slices.Delete(s.line, place, place+1)
+	}
+	return place >= 0
+}
+
+// withdrawJobs leaves only the calls of collectors in line.
+func (s *slots) withdrawJobs() (jobs []*attempt) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.line = slices.DeleteFunc(s.line, func(c claim) bool {
+		job, isJob := c.(*attempt)
+		if isJob {
+			jobs = append(jobs, job)
+		}
+		return isJob
+	})
+	return jobs
+}
+
+// release takes a job that is not in line.
+func (s *slots) release(hasSlot bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if hasSlot {
+		s.running--
+		s.grant()
+	}
 	s.held--
 	s.settling++
 	s.changed.signal()
 }
 
-// releaseCall is like release, for a call of a collector.
+// releaseCall frees the slot or the place in line of a collector's call. t may be nil.
 func (s *slots) releaseCall(t ticket) {
+	if t == nil || s.withdraw(t) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.free(t)
-}
-
-func (s *slots) free(t ticket) {
-	select {
-	case <-t:
-		s.running--
-		s.grant()
-	default:
-		s.line = slices.DeleteFunc(s.line, func(other ticket) bool { return other == t })
-	}
+	s.running--
+	s.grant()
 }
 
 func (s *slots) collect(jobs int) {

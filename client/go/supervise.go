@@ -16,8 +16,9 @@ type task interface {
 	warn(message string, args ...any)
 }
 
-// supervise runs a handler on another goroutine, which may hang or end without returning.
-func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
+// supervise runs a handler on this goroutine, which may therefore hang or end. It calls then once:
+// here, or on another goroutine if the handler's context has ended first.
+func (w *Worker) supervise(ctx context.Context, queue string, t task, then func(Verdict)) {
 	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
 	place := handlerPlace{w: w, queue: queue}
 	if a, isSingle := t.(*attempt); isSingle {
@@ -25,19 +26,27 @@ func (w *Worker) supervise(ctx context.Context, queue string, t task) Verdict {
 	}
 	ctx = context.WithValue(ctx, handlerPlace{}, place)
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
-	defer cancel()
 	ended := make(chan error, 1)
-	go func() {
-		var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
-		defer func() { ended <- err }()
-		err = t.run(limited)
+	stopWatching := context.AfterFunc(limited, func() {
+		then(w.judge(limited, queue, timeout, w.awaitCancelled(t, context.Cause(limited), ended)))
+	})
+	var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
+	defer func() {
+		if !stopWatching() {
+			ended <- err
+			return
+		}
+		verdict := w.judge(limited, queue, timeout, err)
+		cancel()
+		then(verdict)
 	}()
-	var err error
-	select {
-	case err = <-ended:
-	case <-limited.Done():
-		err = w.awaitCancelled(t, context.Cause(limited), ended)
-	}
+	err = t.run(limited)
+}
+
+// judge returns the verdict for a handler that has ended with err.
+func (w *Worker) judge(
+	limited context.Context, queue string, timeout time.Duration, err error,
+) Verdict {
 	switch verdict := verdictOf(err); {
 	case limited.Err() == nil:
 		return verdict

@@ -118,6 +118,7 @@ func (w *Worker) run(ctx context.Context) error {
 		w.fail(ErrClosed)
 		cancel(ErrStopping)
 	})()
+	context.AfterFunc(w.taking, w.pools.giveBackWaiting)
 
 	defer w.watchPrograms()()
 	var feeding sync.WaitGroup

@@ -26,7 +26,7 @@ var (
 )
 
 // Calls keeps one call in flight per key. Items that arrive meanwhile go into the next call, so a
-// lone caller never waits. It holds one item per blocked caller, and is safe for concurrent use.
+// lone caller never waits. The callers bound the number of items. It is safe for concurrent use.
 type Calls[Item, Result any] struct {
 	// Send returns one result per item, within a bounded time.
 	Send func(ctx context.Context, key string, items []Item) []Result
@@ -43,6 +43,10 @@ type caller[Item, Result any] struct {
 	result  chan Result
 	settled atomic.Bool     // Set by the sender of the result, or by the caller as it leaves.
 	awake   *sync.WaitGroup // Comes with the result.
+
+	// In place of the last three, for a caller that does not wait.
+	done  func(Result, error)
+	since time.Time
 }
 
 // Do sends an item of the given size. If ctx ends while the item depends on another caller's call,
@@ -80,6 +84,24 @@ func (c *Calls[Item, Result]) Do(
 	return result, c.leave(key, me)
 }
 
+// Go is like Do, but returns at once. The results of one call go to their done functions in order,
+// on one goroutine. An item that has waited for longer than Timeout gets ErrUnsent.
+func (c *Calls[Item, Result]) Go(key string, item Item, bytes int, done func(Result, error)) {
+	me := &caller[Item, Result]{item: item, bytes: bytes, done: done}
+	if c.Timeout > 0 {
+		me.since = time.Now()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.waiting == nil {
+		c.waiting = map[string][]*caller[Item, Result]{}
+	}
+	others, busy := c.waiting[key]
+	if c.waiting[key] = append(others, me); !busy {
+		go func() { c.drain(key, c.next(key)) }()
+	}
+}
+
 // join returns nil if no call is in flight. The caller must then send its item itself.
 func (c *Calls[Item, Result]) join(key string, item Item, bytes int) *caller[Item, Result] {
 	c.mu.Lock()
@@ -111,7 +133,7 @@ func (c *Calls[Item, Result]) leave(key string, me *caller[Item, Result]) error 
 func (c *Calls[Item, Result]) next(key string) []*caller[Item, Result] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	callers := c.waiting[key]
+	callers := c.dropOverdue(c.waiting[key])
 	if len(callers) == 0 {
 		delete(c.waiting, key)
 		return nil
@@ -119,6 +141,26 @@ func (c *Calls[Item, Result]) next(key string) []*caller[Item, Result] {
 	count := Fit(callers, func(one *caller[Item, Result]) int { return one.bytes })
 	c.waiting[key] = callers[count:]
 	return callers[:count]
+}
+
+func (c *Calls[Item, Result]) dropOverdue(callers []*caller[Item, Result]) []*caller[Item, Result] {
+	count := 0
+	for count < len(callers) && !callers[count].since.IsZero() &&
+		time.Since(callers[count].since) > c.Timeout {
+		count++
+	}
+	if count > 0 {
+		go notify(callers[:count], make([]Result, count), ErrUnsent)
+	}
+	return callers[count:]
+}
+
+func notify[Item, Result any](callers []*caller[Item, Result], results []Result, err error) {
+	for i, one := range callers {
+		if one.done != nil {
+			one.done(results[i], err)
+		}
+	}
 }
 
 func (c *Calls[Item, Result]) drain(key string, callers []*caller[Item, Result]) {
@@ -129,12 +171,18 @@ func (c *Calls[Item, Result]) drain(key string, callers []*caller[Item, Result])
 			items[i] = one.item
 		}
 		// No caller's context applies, because one caller must not cancel the others.
-		for i, result := range c.Send(context.Background(), key, items) {
-			if one := callers[i]; !one.settled.Swap(true) {
+		results, anyDone := c.Send(context.Background(), key, items), false
+		for i, one := range callers {
+			if one.done != nil {
+				anyDone = true
+			} else if !one.settled.Swap(true) {
 				awake.Add(1)
 				one.awake = &awake
-				one.result <- result
+				one.result <- results[i]
 			}
+		}
+		if anyDone {
+			go notify(callers, results, nil)
 		}
 		// Lets those callers join the next call. With only a yield, another processor would resume
 		// this goroutine at once, and the callers would split into two groups that take turns.
