@@ -37,6 +37,7 @@ func (w *Worker) supervise(ctx context.Context, queue string, t task, then func(
 			return
 		}
 		verdict := w.judge(limited, queue, timeout, err)
+		err = nil // It may hold much memory.
 		cancel()
 		then(verdict)
 	}()
