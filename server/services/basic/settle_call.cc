@@ -81,15 +81,20 @@ void SettleCall::SettleLate(const JobResult& found) {
   has_expired_ = (view.job.state == JobState::kReserved && view.job.token == lease.token) ||
                  end == FailureCause::kLeaseExpired || end == FailureCause::kWorkerLost;
   obstacle_ = ObstacleOfLateSettlement(view.job);
+  // A Fail with no_fault leaves no record.
+  const bool was_failed = end == FailureCause::kFailed || end == FailureCause::kBuried ||
+                          (!has_expired_ && view.job.token == lease.token);
   CommandBody& body = settlement_.body;
   if (auto* const deletion = std::get_if<DeleteCommand>(&body)) {
+    // A Delete in a finally block would drop the retry.
+    if (was_failed) obstacle_ = "Fail has settled it already. Call only one of Delete and Fail";
+    if (was_failed) return SettledLate(OutcomeCode::kLeaseInvalid);
     deletion->rule = LeaseRule::kLatest;
-  } else if (end == FailureCause::kBuried) {
-    return FreeSlot();  // a repeat
   } else if (auto* const release = std::get_if<ReleaseCommand>(&body)) {
-    if (end == FailureCause::kFailed) return FreeSlot();  // a repeat
+    if (was_failed) return FreeSlot();  // a repeat
     release->rule = LeaseRule::kLatest;
   } else {
+    if (end == FailureCause::kBuried) return FreeSlot();  // a repeat
     std::get<BuryCommand>(body).rule = LeaseRule::kLatest;
   }
   Execute(body, &SettleCall::SettledLate);

@@ -102,7 +102,17 @@ class Calls(unittest.TestCase):
         for _ in range(2):
             node.basic("Fail", lease=second.lease, delay_seconds=0)
         self.assertEqual(node.state(bad), "buried")
-        self.assertRegex(node.refusal("Delete", lease=second.lease), "^ABORTED: .* it is buried")
+        self.assertRegex(node.refusal("Delete", lease=second.lease), "^ABORTED: .* Fail has settled")
+
+    def test_a_delete_in_a_finally_block_keeps_the_retry(self) -> None:
+        node = self.node
+        worker = node.worker()
+        for no_fault in (False, True):
+            job_id = node.add()
+            lease = worker.take().lease
+            node.basic("Fail", lease=lease, no_fault=no_fault, delay_seconds=600)
+            self.assertRegex(node.refusal("Delete", lease=lease), "^ABORTED: .* Fail has settled")
+            self.assertEqual(node.state(job_id), "delayed")
 
     def test_a_permanent_failure_buries_at_once(self) -> None:
         node = self.node
