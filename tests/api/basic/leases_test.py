@@ -15,14 +15,13 @@ class Leases(unittest.TestCase):
     def setUp(self) -> None:
         self.node = BasicNode(self).wait_ready()
 
-    def test_a_long_job_is_extended_once_and_outlasts_its_node(self) -> None:
+    def test_a_long_job_is_extended_to_its_run_time_and_outlasts_its_node(self) -> None:
         node = self.node
         node.text("queue set q --default-lease 4s")
         job_id = node.add()
         job = node.worker().take()
         wait_until(lambda: node.lease_left(job_id) > 3000)
         self.assertLessEqual(node.lease_left(job_id), 3600)
-        self.assertEqual(node.metrics()['holdfast_requests_total{method="touch",outcome="ok"}'], 1)
         node.kill()
         node.start().wait_ready()
         self.assertGreater(node.lease_left(job_id), 3000)
@@ -91,7 +90,7 @@ class Leases(unittest.TestCase):
         wait_until(lambda: time.monotonic() > frozen + 9)
         worker.call.cancel()
         node.signal(signal.SIGCONT)
-        wait_until(lambda: node.ask("workers")["workers"][0]["state"] != "active")
+        wait_until(lambda: node.ask("workers")[0]["state"] != "active")
         self.assertGreater(node.lease_left(job_id), 3000)
 
     def test_deployments_bury_no_job_but_a_job_that_kills_its_workers_ends(self) -> None:
