@@ -82,12 +82,20 @@ func (a *attempt) forgo() {
 
 func (a *attempt) grant() {
 	go func() {
-		if a.mayStart() {
+		if growStack(0); a.mayStart() {
 			a.w.supervise(a.ctx, a.lease.job.Queue, a, a.leaveSlot)
 		} else {
 			a.leaveSlot(Snooze(0))
 		}
 	}()
+}
+
+// growStack grows a new goroutine's stack in one step, while there are hardly any frames to move.
+//
+//go:noinline
+func growStack(index int) byte {
+	var frame [3 << 10]byte
+	return frame[index]
 }
 
 func (a *attempt) leaveSlot(verdict Verdict) {

@@ -10,6 +10,11 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
+// Watching a quicker handler would cost more than many handlers do.
+const watchAfter = 100 * time.Millisecond
+
+var errGoexit error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
+
 // A task is one call of a handler, with one job or with many.
 type task interface {
 	run(ctx context.Context) error
@@ -17,7 +22,7 @@ type task interface {
 }
 
 // supervise runs a handler on this goroutine, which may therefore hang or end. It calls then once:
-// here, or on another goroutine if the handler's context has ended first.
+// here, or on the goroutine that watches a slow handler.
 func (w *Worker) supervise(ctx context.Context, queue string, t task, then func(Verdict)) {
 	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
 	place := handlerPlace{w: w, queue: queue}
@@ -27,12 +32,20 @@ func (w *Worker) supervise(ctx context.Context, queue string, t task, then func(
 	ctx = context.WithValue(ctx, handlerPlace{}, place)
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
 	ended := make(chan error, 1)
-	stopWatching := context.AfterFunc(limited, func() {
-		then(w.judge(limited, queue, timeout, w.awaitCancelled(t, context.Cause(limited), ended)))
+	watch := time.AfterFunc(min(watchAfter, w.options.Grace), func() {
+		var err error
+		select {
+		case err = <-ended:
+		case <-limited.Done():
+			err = w.awaitCancelled(t, context.Cause(limited), ended)
+		}
+		verdict := w.judge(limited, queue, timeout, err)
+		cancel()
+		then(verdict)
 	})
-	var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
+	err := errGoexit
 	defer func() {
-		if !stopWatching() {
+		if !watch.Stop() {
 			ended <- err
 			return
 		}
