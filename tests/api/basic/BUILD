@@ -15,6 +15,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//proto/holdfast/basic/v1:basic_descriptor_set.pb",
         "//proto/holdfast/basic/v1:sources",
         "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = name + ".py",
     tags = ["no-tsan"],

@@ -62,6 +62,7 @@ MODULES = (
     "late_promises",
     "work_promises",
     "skip_promises",
+    "report_promises",
     "admin_promises",
 )
 # Most tests wait for something: a lease that ends, a job that becomes ready.
