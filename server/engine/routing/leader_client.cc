@@ -134,6 +134,9 @@ void LeaderClient::SetObstacle(const std::string& why) {
     const auto it = calls_.find(number);
     if (it != calls_.end()) Finish(it, FailedResult(Undecided(it->second)));
   }
+  // Other nodes may have a leader, and jobs. So the waiting reserves ask again, and are refused.
+  watcher_.OfferToAll();
+  parts_.shard->waiting()->OfferToAll();
 }
 
 void LeaderClient::SetRole(const ShardRole& role) {

@@ -119,7 +119,7 @@ class LeaderClient final : public CommandSource {
   void OnLeader(ReplicaId leader);
   // Why no node can lead the shard at present, such as "2 of 3 members cannot be reached"; "":
   // nothing is known. Meanwhile commands that were certainly not executed are refused with it, and
-  // do not wait for a leader.
+  // so are waiting reserves.
   void SetObstacle(const std::string& why);
   bool has_obstacle() const { return !obstacle_.empty(); }
 

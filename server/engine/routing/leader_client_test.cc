@@ -240,6 +240,18 @@ TEST_F(LeaderClientTest, WhileNobodyCanLeadWhatWasNotExecutedIsRefusedWithTheRea
   EXPECT_FALSE(patient.has_value()) << "there may be a leader soon";
 }
 
+TEST_F(LeaderClientTest, AReserveDoesNotWaitAtANodeThatIsCutOff) {
+  const auto reserve = here_.Reserve("mail", absl::Hours(1));
+  Carry();
+  here_.OnLoop([&] { here_.leader_client().OnLeader(ReplicaId()); });
+  EXPECT_FALSE(reserve.has_value()) << "there may be a leader soon";
+  here_.OnLoop([&] { here_.leader_client().SetObstacle("2 of 3 members cannot be reached"); });
+  here_.events().RunUntilIdle();
+  ASSERT_TRUE(reserve.has_value());
+  EXPECT_EQ(reserve->status,
+            absl::UnavailableError("shard 0 has no leader: 2 of 3 members cannot be reached"));
+}
+
 TEST_F(LeaderClientTest, ASessionThatEndedIsReplacedByAnother) {
   here_.Enqueue("mail", "x");
   Carry();
