@@ -20,7 +20,11 @@ class HoldfastClient
   CHANNEL = { 'grpc.max_receive_message_length' => 128 << 20, 'grpc.enable_retries' => 0,
               'grpc.max_reconnect_backoff_ms' => 1000, 'grpc.enable_http_proxy' => 0 }.freeze
 
-  # endpoints: "HOST:PORT,HOST:PORT". For TLS, pass GRPC::Core::ChannelCredentials.
+  # endpoints: "HOST:PORT,HOST:PORT". For TLS, pass a lambda that returns
+  # GRPC::Core::ChannelCredentials, or the credentials themselves if the process never forks.
+  #
+  # gRPC cannot be used across a fork. The client starts gRPC only at its first call, so a server
+  # that preloads its application can create the client, as long as only the children make calls.
   def initialize(endpoints, token: nil, credentials: :this_channel_is_insecure)
     wants_tls = ENV['HOLDFAST_USE_TLS'].to_s !~ /\A(|0|false|no|off)\z/i ||
                 ENV['HOLDFAST_CA'].to_s != ''
@@ -29,11 +33,9 @@ class HoldfastClient
     end
 
     @endpoints = endpoints.split(',').map(&:strip)
-    @nodes = @endpoints.map do |endpoint|
-      V1::Holdfast::Stub.new(endpoint, credentials, channel_args: CHANNEL.dup)
-    end
+    @credentials = credentials
+    @connecting = Mutex.new
     @metadata = token.to_s.empty? ? {} : { 'authorization' => "Bearer #{token.strip}" }
-    @name = "#{Socket.gethostname}:#{Process.pid}"
     @current = 0
     @stopping = false
   end
@@ -97,9 +99,22 @@ class HoldfastClient
 
   private
 
+  def nodes
+    @connecting.synchronize do
+      @nodes ||= @endpoints.map do |endpoint|
+        credentials = @credentials.respond_to?(:call) ? @credentials.call : @credentials
+        V1::Holdfast::Stub.new(endpoint, credentials, channel_args: CHANNEL.dup)
+      end
+    end
+  end
+
+  def worker_name
+    "#{Socket.gethostname}:#{Process.pid}"
+  end
+
   def work_once(queue, handler, timeout, stuck)
     request = V1::ReserveRequest.new(queues: [queue], wait: { seconds: RESERVE_WAIT },
-                                     request_id: SecureRandom.uuid, worker: { name: @name })
+                                     request_id: SecureRandom.uuid, worker: { name: worker_name })
     job = call(:reserve, request, RESERVE_WAIT + ATTEMPT_TIMEOUT).jobs.first
     return unless job
 
@@ -155,7 +170,7 @@ class HoldfastClient
   end
 
   def report(type, message, stack = nil)
-    { type: type, message: message, stack: stack, worker: @name }.transform_values do |text|
+    { type: type, message: message, stack: stack, worker: worker_name }.transform_values do |text|
       text.to_s.byteslice(0, REPORT_BYTES_MAX).force_encoding('UTF-8').scrub
     end
   end
@@ -186,7 +201,7 @@ class HoldfastClient
     rescue *TEMPORARY
       raise if now - start > RETRY_FOR
 
-      @current = (node + 1) % @nodes.size if @current == node
+      @current = (node + 1) % @endpoints.size if @current == node
       sleep RETRY_PAUSE
       retry
     end
@@ -194,7 +209,7 @@ class HoldfastClient
 
   # Holdfast's rejections have details. One without them is temporary, and its outcome is unknown.
   def attempt(node, method, request, timeout)
-    @nodes[node].public_send(method, request, deadline: Time.now + timeout, metadata: @metadata)
+    nodes[node].public_send(method, request, deadline: Time.now + timeout, metadata: @metadata)
   rescue *REJECTIONS => e
     raise if e.metadata.key?('grpc-status-details-bin')
 
