@@ -119,6 +119,14 @@ class ClientsPage(unittest.TestCase):
                   for queue in enqueued]
         self.assertEqual([count.ready for count in counts], [*enqueued.values()])  # each once
 
+    def test_a_call_leaves_a_frozen_node_within_its_deadline(self):
+        # The channel used to connect to the frozen node again, and wait there for 20 s.
+        page.enqueue(self.stub, "mail", b"before")
+        self.cluster[0].signal(signal.SIGSTOP)
+        page.enqueue(self.stub, "mail", b"after")
+        counts = self.stub.GetQueue(holdfast_pb2.GetQueueRequest(name="mail"), timeout=15).counts
+        self.assertEqual(counts.ready, 2)
+
     def test_a_producer_and_a_worker(self):
         job_id = page.enqueue(self.stub, "mail", b"hello")
         handled = []
