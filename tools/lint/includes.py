@@ -209,7 +209,8 @@ def check(tree):
     for path in tree.cpp():
         zone = _zone(path)
         problems += _place_problems(path)
-        if zone is None:
+        # People copy the basic example's folder, so it cannot include from our root.
+        if zone is None or path.startswith("client/examples/basic/"):
             continue
         for number, line in enumerate(tree.lines(path), 1):
             match = _INCLUDE.match(line)
