@@ -50,7 +50,8 @@ class Nodes {
       const grpc::Status status = call(*stubs_.front(), context);
       const grpc::StatusCode code = status.error_code();
       const bool rejected = code == grpc::ABORTED || code == grpc::INVALID_ARGUMENT ||
-                            code == grpc::PERMISSION_DENIED || code == grpc::UNAUTHENTICATED;
+                            code == grpc::NOT_FOUND || code == grpc::PERMISSION_DENIED ||
+                            code == grpc::UNAUTHENTICATED;
       // A proxy can send these codes too, but only Holdfast adds details.
       if (status.ok() || (rejected && !status.error_details().empty())) return status;
       std::cerr << "trying the next node after " << code << ": " << status.error_message() << '\n';

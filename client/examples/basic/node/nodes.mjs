@@ -7,7 +7,13 @@ import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
 const { QUEUE_NODES = '127.0.0.1:7400', QUEUE_CA, QUEUE_TOKEN } = process.env;
-const REJECTIONS = ['ABORTED', 'INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNAUTHENTICATED'];
+const REJECTIONS = [
+  'ABORTED',
+  'INVALID_ARGUMENT',
+  'NOT_FOUND',
+  'PERMISSION_DENIED',
+  'UNAUTHENTICATED',
+];
 
 const proto = loadSync(`${import.meta.dirname}/basic.proto`, { defaults: true });
 const { JobQueue } = grpc.loadPackageDefinition(proto).holdfast.basic.v1;

@@ -8,6 +8,7 @@ final class Nodes
     private const REJECTIONS = [
         Grpc\STATUS_ABORTED,
         Grpc\STATUS_INVALID_ARGUMENT,
+        Grpc\STATUS_NOT_FOUND,
         Grpc\STATUS_PERMISSION_DENIED,
         Grpc\STATUS_UNAUTHENTICATED,
     ];

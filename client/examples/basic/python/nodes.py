@@ -8,7 +8,7 @@ from pathlib import Path
 import grpc
 from basic_pb2_grpc import JobQueueStub
 
-REJECTIONS = {"ABORTED", "INVALID_ARGUMENT", "PERMISSION_DENIED", "UNAUTHENTICATED"}
+REJECTIONS = {"ABORTED", "INVALID_ARGUMENT", "NOT_FOUND", "PERMISSION_DENIED", "UNAUTHENTICATED"}
 # Without these, a worker would wait at a frozen node forever.
 OPTIONS = [
     ("grpc.keepalive_time_ms", 10_000),

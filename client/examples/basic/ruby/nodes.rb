@@ -7,7 +7,8 @@ V1 = Holdfast::Basic::V1
 # Connects to Holdfast's nodes, and moves to the next one after an error.
 # gRPC cannot be used across a fork, so this class connects only at its first call.
 class Nodes
-  REJECTIONS = [GRPC::Aborted, GRPC::InvalidArgument, GRPC::PermissionDenied, GRPC::Unauthenticated].freeze
+  REJECTIONS = [GRPC::Aborted, GRPC::InvalidArgument, GRPC::NotFound, GRPC::PermissionDenied,
+                GRPC::Unauthenticated].freeze
   METADATA = ENV['QUEUE_TOKEN'] ? { 'authorization' => "Bearer #{ENV['QUEUE_TOKEN']}" } : {}
   # Without these, a worker would wait at a frozen node forever.
   OPTIONS = { 'grpc.keepalive_time_ms' => 10_000, 'grpc.http2.max_pings_without_data' => 0,
@@ -16,11 +17,11 @@ class Nodes
   # Yields one node's stub after another, until the block returns or Holdfast rejects its call.
   def repeat
     yield stubs.first
-  rescue GRPC::BadStatus => e
+  rescue GRPC::BadStatus, GRPC::Core::CallError => e
     # A proxy can send these codes too, but only Holdfast adds details.
     raise if REJECTIONS.include?(e.class) && e.metadata.key?('grpc-status-details-bin')
 
-    warn "trying the next node after #{e.class}: #{e.details}"
+    warn "trying the next node after #{e.class}: #{e.message}"
     stubs.rotate!
     sleep 1
     retry

@@ -19,22 +19,26 @@ rescue StandardError => e
   [:fail, V1::FailRequest.new(lease: job.lease, error: e.inspect.encode('UTF-8', invalid: :replace, undef: :replace))]
 end
 
+def settle(nodes, method, request)
+  nodes.call(method, request)
+rescue GRPC::Aborted => e
+  warn "too late: #{e.details}"
+end
+
 $stdout.sync = true
 nodes = Nodes.new
-busy = stopping = false
-trap('TERM') { busy ? stopping = true : exit }
+stopping = false
+# Ruby runs no trap while gRPC waits for a job, so let the signal itself end an idle worker.
+trap('TERM', 'SYSTEM_DEFAULT')
 
 nodes.repeat do |stub|
   stub.reserve(V1::ReserveRequest.new(queues: ARGV), metadata: Nodes::METADATA) do |response|
     response.jobs.each do |job|
-      busy = true
+      idle = trap('TERM') { stopping = true }
       method, request = run(job)
       request.last = stopping # A stopping worker gets no further job.
-      nodes.call(method, request)
-    rescue GRPC::Aborted => e
-      warn "too late: #{e.details}"
-    ensure
-      busy = false
+      settle(nodes, method, request)
+      trap('TERM', idle)
       exit if stopping
     end
   end

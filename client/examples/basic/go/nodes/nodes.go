@@ -55,7 +55,8 @@ func (n *Nodes) Repeat(call func(context.Context, pb.JobQueueClient) error) erro
 		switch result := status.Convert(err); result.Code() {
 		case codes.OK:
 			return nil
-		case codes.Aborted, codes.InvalidArgument, codes.PermissionDenied, codes.Unauthenticated:
+		case codes.Aborted, codes.InvalidArgument, codes.NotFound, codes.PermissionDenied,
+			codes.Unauthenticated:
 			// A proxy can send these codes too, but only Holdfast adds details.
 			if len(result.Details()) > 0 {
 				return err

@@ -62,8 +62,14 @@ impl Nodes {
 
     /// Moves to the next node, or returns the error if a repeat cannot help.
     pub async fn fail_over(&mut self, status: Status) -> Result<(), Status> {
-        use Code::{Aborted, InvalidArgument, PermissionDenied, Unauthenticated};
-        let rejections = [Aborted, InvalidArgument, PermissionDenied, Unauthenticated];
+        use Code::{Aborted, InvalidArgument, NotFound, PermissionDenied, Unauthenticated};
+        let rejections = [
+            Aborted,
+            InvalidArgument,
+            NotFound,
+            PermissionDenied,
+            Unauthenticated,
+        ];
         // A proxy can send these codes too, but only Holdfast adds details.
         if rejections.contains(&status.code()) && !status.details().is_empty() {
             return Err(status);

@@ -1,5 +1,6 @@
 import static io.grpc.Status.Code.ABORTED;
 import static io.grpc.Status.Code.INVALID_ARGUMENT;
+import static io.grpc.Status.Code.NOT_FOUND;
 import static io.grpc.Status.Code.PERMISSION_DENIED;
 import static io.grpc.Status.Code.UNAUTHENTICATED;
 import static java.util.concurrent.TimeUnit.SECONDS;
@@ -53,7 +54,8 @@ final class Nodes {
 
   /** Runs the call at one node after another, until it returns or Holdfast rejects it. */
   <T> T repeat(Call<T> call) throws InterruptedException {
-    var rejections = Set.of(ABORTED, INVALID_ARGUMENT, PERMISSION_DENIED, UNAUTHENTICATED);
+    var rejections =
+        Set.of(ABORTED, INVALID_ARGUMENT, NOT_FOUND, PERMISSION_DENIED, UNAUTHENTICATED);
     while (true) {
       try {
         return call.run(stubs.get(0));
