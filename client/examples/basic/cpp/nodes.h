@@ -32,7 +32,6 @@ class Nodes {
     grpc::ChannelArguments options;
     options.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
     options.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-    options.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 2000);
     const char* list = std::getenv("QUEUE_NODES");
     std::istringstream addresses(list ? list : "127.0.0.1:7400");
     for (std::string address; std::getline(addresses, address, ',');) {

@@ -25,7 +25,6 @@ final class Nodes
                 // Without these, a worker would wait at a frozen node forever.
                 'grpc.keepalive_time_ms' => 10_000,
                 'grpc.http2.max_pings_without_data' => 0,
-                'grpc.min_reconnect_backoff_ms' => 2000,
             ]);
         }
         if ($token = getenv('QUEUE_TOKEN')) {

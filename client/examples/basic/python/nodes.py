@@ -10,11 +10,7 @@ from basic_pb2_grpc import JobQueueStub
 
 REJECTIONS = {"ABORTED", "INVALID_ARGUMENT", "NOT_FOUND", "PERMISSION_DENIED", "UNAUTHENTICATED"}
 # Without these, a worker would wait at a frozen node forever.
-OPTIONS = [
-    ("grpc.keepalive_time_ms", 10_000),
-    ("grpc.http2.max_pings_without_data", 0),
-    ("grpc.min_reconnect_backoff_ms", 2000),
-]
+OPTIONS = [("grpc.keepalive_time_ms", 10_000), ("grpc.http2.max_pings_without_data", 0)]
 
 
 def connect(address):

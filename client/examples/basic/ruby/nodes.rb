@@ -11,8 +11,7 @@ class Nodes
                 GRPC::Unauthenticated].freeze
   METADATA = ENV['QUEUE_TOKEN'] ? { 'authorization' => "Bearer #{ENV['QUEUE_TOKEN']}" } : {}
   # Without these, a worker would wait at a frozen node forever.
-  OPTIONS = { 'grpc.keepalive_time_ms' => 10_000, 'grpc.http2.max_pings_without_data' => 0,
-              'grpc.min_reconnect_backoff_ms' => 2000 }.freeze
+  OPTIONS = { 'grpc.keepalive_time_ms' => 10_000, 'grpc.http2.max_pings_without_data' => 0 }.freeze
 
   # Yields one node's stub after another, until the block returns or Holdfast rejects its call.
   def repeat
