@@ -164,6 +164,11 @@ export class Nodes implements Service {
     return this.nodes[this.at] as Node;
   }
 
+  /** The configured nodes, from the one in use on. */
+  inTurn(): Node[] {
+    return [...this.nodes.slice(this.at), ...this.nodes.slice(0, this.at)];
+  }
+
   canLeave(node: Node): boolean {
     return node.isHinted || this.size > 1;
   }

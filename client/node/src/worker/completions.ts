@@ -78,7 +78,8 @@ export class Completions {
     return { jobs: inRuns + Math.max(0, completing - running), skipped };
   }
 
-  private mayRepeat(held: HeldJob): boolean {
+  /** False: a Complete of this job is given up at its next error. */
+  mayRepeat(held: HeldJob): boolean {
     return this.mayWait() && !held.leaseEnded && !held.cancelRequested;
   }
 }

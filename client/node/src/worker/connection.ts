@@ -13,6 +13,8 @@ import { type HoldfastError, isForeign, noAnswer } from '../model/errors';
 import type { Report } from '../job/events';
 import type { Follower } from './follower';
 import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
+import type { Lease } from '../generated/holdfast/v1/job';
+import type { LeaseReports } from './lease_reports';
 import type { Nodes } from '../transport/nodes';
 import { StreamWatch } from './stream_watch';
 import { type StreamOwner, WorkStream } from './work_stream';
@@ -58,6 +60,7 @@ export class Connection implements StreamOwner {
     private readonly conversation: Conversation,
     private readonly report: Report,
     private readonly follower: Follower | undefined,
+    private readonly leaseReports: LeaseReports,
   ) {}
 
   /** The stream in use, once its node has answered. */
@@ -97,22 +100,22 @@ export class Connection implements StreamOwner {
     stream.flush();
   }
 
+  /** Leaves the lease out of reports. REQUIRES: a node has said that it has ended. */
+  forget(lease: Lease): void {
+    this.inUse?.leases.forget(lease);
+    for (const retired of this.retired) retired.leases.forget(lease);
+  }
+
   /** Ends all streams: those that do not end by themselves within `patienceMs`, by force. */
   async close(patienceMs: number): Promise<void> {
     this.closed = true;
     clearTimeout(this.timer);
     if (this.stream === undefined) this.inUse?.cancel();
     const streams = [...this.retired, ...(this.inUse ? [this.inUse] : [])];
-    if (streams.length === 0) return;
     this.inUse?.halfClose();
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, patienceMs);
-      this.emptied = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
+    if (streams.length > 0) await this.untilEmpty(patienceMs);
     for (const stream of streams) stream.cancel();
+    await this.leaseReports.close();
   }
 
   compose(stream: WorkStream): WorkRequest | undefined {
@@ -150,7 +153,18 @@ export class Connection implements StreamOwner {
       else if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
       else if (!this.closed) this.connectAgain(stream, error);
     }
+    if (!stream.endedInOrder) this.leaseReports.send(stream);
     if (this.inUse === undefined && this.retired.size === 0) this.emptied?.();
+  }
+
+  private untilEmpty(patienceMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, patienceMs);
+      this.emptied = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
 
   private cancelIfLate(stream: WorkStream): void {

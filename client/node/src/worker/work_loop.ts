@@ -11,6 +11,7 @@ import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
 import type { Job as JobMessage } from '../generated/holdfast/v1/job';
 import { HeldJob, type Holder, notify } from './held_job';
+import { LeaseReports } from './lease_reports';
 import type { Leases } from '../job/renewal/leases';
 import type { LoopSetup } from './loop_setup';
 import type { Nodes } from '../transport/nodes';
@@ -97,7 +98,9 @@ export class WorkLoop implements Conversation, Loop {
       addSteps: (held, change) => this.completions.addSteps(held, change),
     };
     this.watchForBlocks('keep');
-    this.connection = new Connection(nodes, this, options.report, followerOf(nodes, options));
+    const leaseReports = new LeaseReports(nodes, options.queues);
+    const follower = followerOf(nodes, options);
+    this.connection = new Connection(nodes, this, options.report, follower, leaseReports);
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
     // Keeps the process alive, also while there is no server.
     this.ticker = setInterval(() => this.tick(), TICK_MS);
@@ -157,7 +160,7 @@ export class WorkLoop implements Conversation, Loop {
     const { jobs, skipped } = this.completions.load(this.runs, stream);
     const most = UNSETTLED_MAX - this.settlements.size + 1;
     const room = this.slots.room(this.arrivals.checking + jobs, most);
-    // A stream is cancelled at once until its node responds, which would strand any pushed job.
+    // Before the first response a stream has no key, so a job that is lost on it would be stranded.
     const credits = stopping || !stream.answered ? 0 : Math.max(0, room - stream.credits);
     stream.credits += credits;
     const health = healthNews(stream, this.running);
@@ -165,8 +168,12 @@ export class WorkLoop implements Conversation, Loop {
       stream.subscribed = true;
       const maxAttempts = this.options.rules.limitsOf(this.options.queues);
       const knowsWaits = this.options.calls.maxJobs === undefined;
-      const subscribe = { ...subscribeMessage(this.options), maxAttempts, knowsWaits };
-      return { subscribe, health };
+      const reportsLeases = this.options.onDisconnect === 'expire';
+      const abilities = { knowsWaits, reportsLeases };
+      return {
+        subscribe: { ...subscribeMessage(this.options), maxAttempts, ...abilities },
+        health,
+      };
     }
     const settlements = this.settlements.take(stream);
     const stopPushing = (stopping || stream.follows) && !stream.askedToStop;
@@ -255,6 +262,10 @@ export class WorkLoop implements Conversation, Loop {
 
   private settled(held: HeldJob, verdict: Verdict, outcome: 'done' | 'lost'): void {
     held.letGo();
+    // Nobody has confirmed a release by the renewal thread, or a suspension that was given up.
+    const inDoubt =
+      held.wasTaken || (verdict.kind === 'suspend' && !this.completions.mayRepeat(held));
+    if (held.leaseEnded || (outcome === 'done' && !inDoubt)) this.connection.forget(held.lease);
     this.counts[outcome === 'lost' || held.cancelRequested ? 'lost' : COUNTS[verdict.kind]] += 1;
     reportSettled(this.report, held, verdict, outcome);
     // In a shared call, the jobs behind a cancelled one have run already.

@@ -7,6 +7,7 @@ import { StatusCode } from '../model/status_code';
 import { fromEnding } from '../transport/headers';
 import { toBytes } from '../transport/messages';
 import type { Node } from '../transport/node';
+import { ReceivedLeases } from './received_leases';
 import type { Rpc } from '../transport/rpc';
 import type { StreamWatch } from './stream_watch';
 
@@ -38,6 +39,11 @@ export class WorkStream {
   follows = false;
   /** Jobs have come since the leader was last asked for. */
   isBusy = false;
+  /** Names it in a report of its leases. Unset or empty: it cannot be reported. */
+  key: Buffer | undefined;
+  readonly leases = new ReceivedLeases();
+  /** The node has ended it without an error, so all its jobs have arrived. */
+  endedInOrder = false;
   private call: Rpc | undefined;
   private writing = false;
   private closing = false;
@@ -55,8 +61,8 @@ export class WorkStream {
       message: (response) => this.receive(response),
       ended: (end) => {
         // A node sends its window before it ends a stream without an error.
-        const isClean = end.code === StatusCode.OK && this.answered;
-        this.end(isClean ? undefined : fromEnding(end, this.node.name));
+        this.endedInOrder = end.code === StatusCode.OK && this.answered;
+        this.end(this.endedInOrder ? undefined : fromEnding(end, this.node.name));
       },
     });
     if (this.over) this.call.cancel();
@@ -82,6 +88,7 @@ export class WorkStream {
     this.flush();
   }
 
+  /** No job arrives after this call, and the owner gets `ended` before it returns. */
   cancel(error?: HoldfastError): void {
     this.call?.cancel();
     this.end(error);
@@ -106,6 +113,11 @@ export class WorkStream {
     this.node.succeeded();
     if (response.window?.skipsQueues) this.canSkip = true;
     if (response.window?.addsSteps) this.addsSteps = true;
+    this.key ??= response.window?.streamKey;
+    this.leases.add(response.jobs ?? []);
+    for (const { lease, leaseContinues } of response.cancelled ?? []) {
+      if (lease && !leaseContinues) this.leases.forget(lease);
+    }
     this.credits -= response.jobs?.length ?? 0;
     if (response.jobs?.length) this.isBusy = true;
     if (response.pushingStopped) this.pushingStopped = true;
