@@ -60,6 +60,22 @@ export function takesSlot(method: UnaryMethod, request: object): boolean {
   return WITH_SLOT.has(method) && !(request as { requestSequence?: bigint }).requestSequence;
 }
 
+/** A reserve may wait, and the other calls with request ids are rare and may take long. */
+const OVERLAPPED: ReadonlySet<string> = new Set<UnaryMethod>([
+  'enqueue',
+  'enqueuePending',
+  'delete',
+  'release',
+  'bury',
+  'complete',
+  'addSteps',
+]);
+
+/** Whether a silent call gets a copy at another node. These have request ids. */
+export function mayOverlap(method: UnaryMethod): boolean {
+  return OVERLAPPED.has(method);
+}
+
 export function pathOf(method: keyof typeof METHODS): string {
   const service =
     [SchedulesDefinition, PushDefinition, ManageDefinition].find(

@@ -27,6 +27,17 @@ const FAILURES_MAX = 3;
 /** A foreign response replaces a channel of this age, because the next may reach another proxy. */
 const REPLACE_MS = 1_000;
 
+/** Gets the failure of an attempt, and returns it. */
+type Count = (error: HoldfastError) => HoldfastError;
+
+/** What an attempt uses of an AbortSignal. */
+export interface StopSignal {
+  readonly reason: unknown;
+  throwIfAborted(): void;
+  addEventListener(type: 'abort', listener: () => void): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
 interface NodeOptions {
   /** A poll connection has none, because its thousands of calls fail together. */
   failuresMax?: number;
@@ -56,6 +67,7 @@ export class Node {
   private readonly demand = new Demand();
   /** A feature level that it is known to have. */
   private level = 0;
+  private readonly countFailure: Count = (error) => this.failed(error);
 
   constructor(
     readonly endpoint: Endpoint,
@@ -81,7 +93,7 @@ export class Node {
     method: M,
     request: RequestOf<M>,
     timeoutMs: number,
-    signal?: AbortSignal,
+    signal?: StopSignal,
   ): Promise<ResponseOf<M>> {
     const deadline = performance.now() + timeoutMs;
     const leftMs = (): number => Math.max(1, deadline - performance.now());
@@ -111,31 +123,40 @@ export class Node {
     }
   }
 
-  /** Whether Holdfast responds at this address, even with an error. Never rejects. */
-  responds(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.version(timeoutMs, signal).then(
+  /**
+   * Whether Holdfast responds at this address, even with an error. Never rejects. A failure does not
+   * count against the channel, because a proxy may have no route for this call alone.
+   */
+  responds(timeoutMs: number, signal: StopSignal | undefined): Promise<boolean> {
+    return this.version(timeoutMs, signal, (error) => error).then(
       () => true,
       (error: unknown) => error instanceof HoldfastError && error.outcomeKnown,
     );
   }
 
-  private async version(timeoutMs: number, signal: AbortSignal | undefined): Promise<string> {
+  private async version(
+    timeoutMs: number,
+    signal: StopSignal | undefined,
+    count?: Count,
+  ): Promise<string> {
     const metadata = { authorization: await this.credentials.authorization() };
-    return await this.attempt<string>(timeoutMs, signal, (caller) => {
+    const start = (caller: Caller<string>): (() => void) => {
       const rpc = this.open().start(NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
         message: (version) => caller.answered(version),
         ended: (end) => caller.failed(fromEnding(end, this.name)),
       });
       rpc.sendLast(Buffer.alloc(0));
       return () => rpc.cancel();
-    });
+    };
+    return await this.attempt(timeoutMs, signal, start, count);
   }
 
   /** `start` sends the request, and returns what cancels it. */
   private attempt<T>(
     timeoutMs: number,
-    signal: AbortSignal | undefined,
+    signal: StopSignal | undefined,
     start: (caller: Caller<T>) => () => void,
+    count = this.countFailure,
   ): Promise<T> {
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
@@ -151,7 +172,7 @@ export class Node {
         cancel();
       };
       const abort = (): void => giveUp(signal?.reason as Error);
-      const expire = (): void => giveUp(this.failed(noAnswer(this.name, timeoutMs)));
+      const expire = (): void => giveUp(count(noAnswer(this.name, timeoutMs)));
       const cancel = start({
         answered: (response) => {
           end();
@@ -159,7 +180,7 @@ export class Node {
           resolve(response);
         },
         failed: (error) => {
-          if (open) reject(this.failed(error));
+          if (open) reject(count(error));
           end();
         },
       });

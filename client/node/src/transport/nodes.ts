@@ -1,5 +1,6 @@
 // All nodes of the cluster. They stand in for each other: one is in use until it fails or is about
 // to stop, then the next one. Calls are repeated with the same request id until their deadline.
+// A silent enqueue or settlement gets a copy at another node long before its attempt is given up.
 
 import { randomUUID } from 'node:crypto';
 import type { Credentials } from './credentials';
@@ -17,8 +18,9 @@ import {
   wasNotSent,
 } from '../model/errors';
 import { keyOf } from './hints';
-import { takesRequestId, takesSlot } from './methods';
-import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
+import { mayOverlap, takesRequestId, takesSlot } from './methods';
+import { Node, type RequestOf, type ResponseOf, type StopSignal, type UnaryMethod } from './node';
+import { type Attempts, overlap } from './overlap';
 import { Patience } from './patience';
 import { RequestSlot } from './request_slot';
 import { Routes } from './routes';
@@ -52,7 +54,7 @@ interface RetryEvent {
   kind: 'retry';
   message: string;
   node: string;
-  error: unknown;
+  error?: unknown;
 }
 
 /** What a client needs of a server, so that a fake can take its place. */
@@ -67,6 +69,8 @@ export interface Service {
 
 /** In a fast cluster, another node is asked after this, or a third of the timeout if that is more. */
 const ATTEMPT_MS_MIN = 5_000;
+/** In a fast cluster, a silent call gets a copy after this. */
+const OVERLAP_MS = 500;
 /** Without a block, a call ends closer to its deadline. */
 const BLOCKED_MS = 2_000;
 const PAUSE_MS_MIN = 50;
@@ -210,16 +214,14 @@ export class Nodes implements Service {
     const identified = takesRequestId(method)
       ? withId(request, options, timeoutMs + waitMs)
       : request;
-    let neverSent = true;
+    let neverSent = true as boolean;
     let leader = this.leaderFor(method, request, timeoutMs + waitMs);
-    for (let tries = 1; ;) {
-      if (this.closed) throw closedError('the client', neverSent);
-      const node = leader ?? this.current;
+    const send = async (node: Node, signal?: StopSignal): Promise<ResponseOf<M>> => {
       const sent = performance.now();
       const patienceMs = this.attemptMs(node, timeoutMs) + waitMs;
       const limitMs = Math.min(patienceMs, Math.max(1, deadline - sent));
       try {
-        const response = await node.call(method, identified, limitMs);
+        const response = await node.call(method, identified, limitMs, signal);
         const tookMs = performance.now() - sent;
         // Only a blocked event loop lets a response arrive after the limit.
         if (waitMs === 0 && tookMs <= limitMs) this.patience.answered(tookMs);
@@ -229,6 +231,25 @@ export class Nodes implements Service {
         if (error.code === 'DEADLINE_EXCEEDED') this.patience.timedOut(limitMs - waitMs);
         neverSent &&= error.outcomeKnown || wasNotSent(error);
         if (error.retryable) delay.cause = moreTelling(delay.cause, error);
+        throw error;
+      }
+    };
+    const attempts: Attempts<ResponseOf<M>> = {
+      send,
+      others: () => (this.closed || performance.now() >= deadline ? [] : this.inTurn()),
+      overtaken: (node, winner) => this.overtaken(node, winner),
+      abandoned: () => (neverSent = false),
+    };
+    // Read once, because the calls that wait out an election make the cluster seem slow.
+    const silenceMs = this.patience.limitMs(OVERLAP_MS);
+    for (let tries = 1; ;) {
+      if (this.closed) throw closedError('the client', neverSent);
+      const node = leader ?? this.current;
+      try {
+        const overlaps = mayOverlap(method) && this.canLeave(node);
+        return await (overlaps ? overlap(node, silenceMs, attempts) : send(node));
+      } catch (error) {
+        if (!(error instanceof HoldfastError)) throw error;
         if (leader !== undefined && isFaultOfNode(error)) {
           this.moveFrom(leader);
           leader = undefined;
@@ -254,6 +275,14 @@ export class Nodes implements Service {
     this.closed = true;
     for (const node of this.nodes) node.close();
     this.routes?.close();
+  }
+
+  /** The node whose copy has responded first replaces the silent one. */
+  private overtaken(node: Node, winner: Node): void {
+    const before = this.current;
+    if (this.moveFrom(node) !== before) this.at = this.nodes.indexOf(winner);
+    const message = `${node.name} does not answer; ${winner.name} has answered instead`;
+    this.report({ kind: 'retry', message, node: node.name });
   }
 
   /** A named leader must leave time for the configured endpoints. */

@@ -21,6 +21,8 @@ import { type StreamOwner, WorkStream } from './work_stream';
 import { clearTimeout, nextTick, performance, setTimeout } from '../model/real_time';
 
 export interface Conversation {
+  /** False: the end of a stream releases its jobs, so the worker is slow to leave one. */
+  readonly keepsJobs: boolean;
   compose(stream: WorkStream): WorkRequest | undefined;
   received(stream: WorkStream, response: WorkResponse): void;
   /** Results that the stream owes will not come. */
@@ -72,7 +74,10 @@ export class Connection implements StreamOwner {
     this.timer = undefined;
     if (this.closed || this.inUse !== undefined) return;
     const node = this.follower?.leader ?? this.nodes.current;
-    const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience));
+    const others = this.conversation.keepsJobs
+      ? this.nodes.inTurn().filter(({ name }) => name !== node.name)
+      : [];
+    const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience, others));
     this.inUse = stream;
     stream
       .open(this.follower?.queue, this.hasSubscribed ? '' : this.nodes.warnings.rejected)
@@ -172,7 +177,7 @@ export class Connection implements StreamOwner {
     const mayLeave = stream !== this.inUse || this.nodes.canLeave(node);
     const resultsMs = mayLeave ? this.conversation.owedMs(stream) : 0;
     const owedMs = stream.answered ? resultsMs : watch.ageMs;
-    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, owedMs));
+    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, Math.max(owedMs, watch.unheardMs)));
   }
 
   private connectAgain(stream: WorkStream, error: HoldfastError | undefined): void {

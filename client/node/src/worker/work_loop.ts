@@ -110,6 +110,10 @@ export class WorkLoop implements Conversation, Loop {
     );
   }
 
+  get keepsJobs(): boolean {
+    return this.options.onDisconnect === 'expire';
+  }
+
   /** Says what the renewal thread does with the process if a handler never ends its block. */
   watchForBlocks(process: 'keep' | 'kill'): void {
     if (this.options.timeoutMs === 0 || this.over) return;
@@ -168,8 +172,7 @@ export class WorkLoop implements Conversation, Loop {
       stream.subscribed = true;
       const maxAttempts = this.options.rules.limitsOf(this.options.queues);
       const knowsWaits = this.options.calls.maxJobs === undefined;
-      const reportsLeases = this.options.onDisconnect === 'expire';
-      const abilities = { knowsWaits, reportsLeases };
+      const abilities = { knowsWaits, reportsLeases: this.keepsJobs };
       return {
         subscribe: { ...subscribeMessage(this.options), maxAttempts, ...abilities },
         health,

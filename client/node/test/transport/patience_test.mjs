@@ -62,6 +62,41 @@ test('a stream that owes a result gets more time while its node responds', async
   assert.deepEqual([await lasts(true, patience), await lasts(true, patience)], [15_250, 22_750]);
 });
 
+/** Watches an idle stream for a minute. A probe takes these times, and fails after -ms. */
+async function watchIdle(t, ...latencies) {
+  let [now, open] = [0, []];
+  t.mock.method(performance, 'now', () => now);
+  const probes = latencies.map(() => 0);
+  const [node, ...others] = latencies.map((ms, i) => ({
+    responds: () => {
+      probes[i] += 1;
+      return new Promise((end) => open.push({ at: now + Math.abs(ms), end: () => end(ms > 0) }));
+    },
+  }));
+  const watch = new StreamWatch(node, new Patience(), others);
+  watch.heard();
+  for (now = 50; now <= 60_000; now += 50) {
+    for (const { at, end } of open) if (at <= now) await end();
+    open = open.filter(({ at }) => at > now);
+    if (now % 250 === 0 && watch.tick(0)) return { leftAt: now, probes };
+  }
+  return { probes };
+}
+
+test('a stream is left if its node ignores a probe while another responds quickly', async (t) => {
+  assert.deepEqual(await watchIdle(t, Infinity, 1, 1), { leftAt: 1_750, probes: [1, 1, 0] });
+  assert.deepEqual(await watchIdle(t, Infinity, -1, 1), { leftAt: 1_750, probes: [1, 1, 1] });
+});
+
+test('an idle stream stays in a healthy or evenly slow cluster, with few probes', async (t) => {
+  assert.deepEqual(await watchIdle(t, 1, 1, 1), { probes: [60, 0, 0] });
+  assert.deepEqual(await watchIdle(t, Infinity), { probes: [0] });
+  for (const ms of [300, 600, 800, 4_000, -1]) {
+    const { leftAt, probes } = await watchIdle(t, ms, ms, ms);
+    assert.deepEqual([leftAt, Math.max(...probes) <= 60], [undefined, true], `${ms} ms`);
+  }
+});
+
 test('the renewal thread follows the clock of a main thread that started earlier', () => {
   const words = new BigUint64Array(new SharedArrayBuffer(16));
   const now = clockOf(words);
