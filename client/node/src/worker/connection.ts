@@ -13,12 +13,16 @@ import { type HoldfastError, isForeign, noAnswer } from '../model/errors';
 import type { Report } from '../job/events';
 import type { Follower } from './follower';
 import type { WorkRequest, WorkResponse } from '../generated/holdfast/v1/work';
+import type { Lease } from '../generated/holdfast/v1/job';
+import type { LeaseReports } from './lease_reports';
 import type { Nodes } from '../transport/nodes';
 import { StreamWatch } from './stream_watch';
 import { type StreamOwner, WorkStream } from './work_stream';
 import { clearTimeout, nextTick, performance, setTimeout } from '../model/real_time';
 
 export interface Conversation {
+  /** False: the end of a stream releases its jobs, so the worker is slow to leave one. */
+  readonly keepsJobs: boolean;
   compose(stream: WorkStream): WorkRequest | undefined;
   received(stream: WorkStream, response: WorkResponse): void;
   /** Results that the stream owes will not come. */
@@ -58,6 +62,7 @@ export class Connection implements StreamOwner {
     private readonly conversation: Conversation,
     private readonly report: Report,
     private readonly follower: Follower | undefined,
+    private readonly leaseReports: LeaseReports,
   ) {}
 
   /** The stream in use, once its node has answered. */
@@ -69,7 +74,10 @@ export class Connection implements StreamOwner {
     this.timer = undefined;
     if (this.closed || this.inUse !== undefined) return;
     const node = this.follower?.leader ?? this.nodes.current;
-    const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience));
+    const others = this.conversation.keepsJobs
+      ? this.nodes.inTurn().filter(({ name }) => name !== node.name)
+      : [];
+    const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience, others));
     this.inUse = stream;
     stream
       .open(this.follower?.queue, this.hasSubscribed ? '' : this.nodes.warnings.rejected)
@@ -97,22 +105,22 @@ export class Connection implements StreamOwner {
     stream.flush();
   }
 
+  /** Leaves the lease out of reports. REQUIRES: a node has said that it has ended. */
+  forget(lease: Lease): void {
+    this.inUse?.leases.forget(lease);
+    for (const retired of this.retired) retired.leases.forget(lease);
+  }
+
   /** Ends all streams: those that do not end by themselves within `patienceMs`, by force. */
   async close(patienceMs: number): Promise<void> {
     this.closed = true;
     clearTimeout(this.timer);
     if (this.stream === undefined) this.inUse?.cancel();
     const streams = [...this.retired, ...(this.inUse ? [this.inUse] : [])];
-    if (streams.length === 0) return;
     this.inUse?.halfClose();
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, patienceMs);
-      this.emptied = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
+    if (streams.length > 0) await this.untilEmpty(patienceMs);
     for (const stream of streams) stream.cancel();
+    await this.leaseReports.close();
   }
 
   compose(stream: WorkStream): WorkRequest | undefined {
@@ -150,7 +158,18 @@ export class Connection implements StreamOwner {
       else if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
       else if (!this.closed) this.connectAgain(stream, error);
     }
+    if (!stream.endedInOrder) this.leaseReports.send(stream);
     if (this.inUse === undefined && this.retired.size === 0) this.emptied?.();
+  }
+
+  private untilEmpty(patienceMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, patienceMs);
+      this.emptied = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
 
   private cancelIfLate(stream: WorkStream): void {
@@ -158,7 +177,7 @@ export class Connection implements StreamOwner {
     const mayLeave = stream !== this.inUse || this.nodes.canLeave(node);
     const resultsMs = mayLeave ? this.conversation.owedMs(stream) : 0;
     const owedMs = stream.answered ? resultsMs : watch.ageMs;
-    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, owedMs));
+    if (watch.tick(owedMs)) stream.cancel(noAnswer(node.name, Math.max(owedMs, watch.unheardMs)));
   }
 
   private connectAgain(stream: WorkStream, error: HoldfastError | undefined): void {
