@@ -231,6 +231,10 @@ class Calls:
         response = self._attempt(node, method, method.request(), timeout)
         return isinstance(response, HoldfastError) and response.code == "UNIMPLEMENTED"
 
+    def attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        """Returns the response or an error. It neither retries nor notifies the listener."""
+        return self._attempt(node, method, request, timeout)
+
     def _latency_of(self, method: Any, request: Any) -> Latency:
         if method.takes_wait and request.wait.ByteSize():
             return Latency()  # The length of a long poll says nothing about other calls.

@@ -49,6 +49,7 @@ class Link:
         self.credits = 0  # unused ones; its owner keeps count
         self.health = (0, False)  # as last reported; a new stream counts as healthy
         self.can_skip = self.adds_steps = False  # until the server says so
+        self.stream_key = b""  # for ReportLeases, if the server sends one
         self.skipped: list[str] = []  # as last sent
         self.answered = False  # the server has taken the subscription
         self.ended = threading.Event()

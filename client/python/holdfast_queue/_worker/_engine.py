@@ -40,6 +40,7 @@ from .._model._errors import HoldfastError
 from .._model._events import Event, tell
 from .._model._protocol import COMPLETE_SUSPEND, DISCONNECT_RELEASE
 from ._blocked import Blocked
+from ._completer import LEASE_ENDED
 from ._feed import Feed, Feeds
 from ._handlers import Handlers
 from ._job_list import jobs_of
@@ -138,6 +139,8 @@ class Engine:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:
             subscribe["on_disconnect"] = DISCONNECT_RELEASE
+        else:
+            subscribe["reports_leases"] = True
         return subscribe
 
     def _add_settler(self, client: Client) -> Settler:
@@ -245,6 +248,9 @@ class Engine:
             if step == "return":
                 self._settle(job, Verdict("returned", 0.0))
         self._start_waiting()
+
+    def leases(self) -> list[tuple[int, int]]:
+        return self._leases.unended()
 
     def cancel(self, key: tuple[int, int], lease_continues: bool) -> None:
         if lease_continues:
@@ -495,7 +501,10 @@ class Engine:
         return self._settler
 
     def _on_settled(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
-        self._leases.remove(job)
+        if error is None or error.reason in LEASE_ENDED:
+            self._leases.remove(job)
+        else:
+            self._leases.drop(job)
         kind = verdict.kind if error is None else "lease_lost"
         if job._cancel_requested:  # The server has ended it, and responds with JOB_NOT_FOUND.
             kind, error = "cancelled", None

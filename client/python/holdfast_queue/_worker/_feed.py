@@ -6,6 +6,8 @@ connect ──answer──▶ in use ──broken──▶ pause ──▶ conne
 
 The stream of a single queue moves to the leader that a node names. It stops pushing first, so the
 next one keeps the order and the number of the jobs.
+
+When a stream has broken, its reader reports the leases that arrived, and the other jobs return.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from .._transport._link import Link
 from .._transport._link_calls import LinkCalls
 from .._transport._link_watch import LinkWatch
 from .._transport._routes import Routes, ask, asking_for_hint
+from ._lease_reports import LeaseReports
 
 log = logging.getLogger("holdfast_queue")
 
@@ -49,6 +52,9 @@ class Receiver(Protocol):
         """The number of abandoned handlers, and whether the worker is stuck."""
 
     def take(self, jobs: list[Any]) -> None: ...
+
+    def leases(self) -> list[tuple[int, int]]:
+        """The id and token of each job that it has taken, unless its lease has certainly ended."""
 
     def cancel(self, key: tuple[int, int], lease_continues: bool) -> None: ...
 
@@ -80,10 +86,12 @@ class Feed:
         self._headers = calls.warnings.headers  # until the first subscription has succeeded
         self._receiver = receiver
         self._subscribe = subscribe
+        self._reports = LeaseReports(calls, subscribe["queues"])
         self._close_on_drain = close_on_drain
         self._lock = lock or threading.RLock()
         self._link: Link | None = None  # the one in use
-        self._links: set[Link] = set()  # those that have not ended
+        # Those that have not ended. Each event is set after the link's report has started.
+        self._links: dict[Link, threading.Event] = {}
         self._stopping = threading.Event()
         self._quiet = threading.Event()  # no more jobs follow
         self._failures = 0
@@ -151,12 +159,16 @@ class Feed:
         self._stopping.set()
         self._watch.stop()
         with self._lock:
-            links = list(self._links)
+            links = dict(self._links)
         for link in links:
             link.close()
         for link in links:
             if not link.ended.wait(timeout):
                 link.cancel()
+        deadline = time.monotonic() + timeout
+        for is_over in links.values():
+            is_over.wait(max(deadline - time.monotonic(), 0))
+        self._reports.wait(max(deadline - time.monotonic(), 0))
 
     def _run(self) -> None:
         try:
@@ -174,7 +186,7 @@ class Feed:
                 if self._stopping.is_set():
                     return
                 self._link = link
-                self._links.add(link)
+                self._links[link] = threading.Event()
                 link.report(self._receiver.health())
             error = link.read(
                 self._subscribe,
@@ -182,8 +194,11 @@ class Feed:
                 tries_socket=self._tries_socket,
             )
             self._tries_socket &= not link.may_have_met_size_limit
+            if link.stream_key and error.code != "OK":
+                link.cancel()
+                self._reports.start(link, self._receiver.leases())
             with self._lock:
-                self._links.discard(link)
+                self._links.pop(link).set()
                 if self._link is not link:
                     return  # another thread has the next one
                 self._link = None
@@ -224,6 +239,7 @@ class Feed:
             self._warnings.receive(response.warnings)
         if response.HasField("window"):
             self._headers = ()
+            link.stream_key = response.window.stream_key
             link.adds_steps = response.window.adds_steps
             link.answered, link.can_skip = True, response.window.skips_queues
             message = f"{link.node.endpoint} sends jobs"

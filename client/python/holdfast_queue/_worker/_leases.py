@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Any, Callable
 
@@ -21,6 +22,7 @@ from .._transport._calls import Calls
 
 _IDLE_S = 3600.0
 _RETRY_S = 0.2
+_DROPPED_S = 600.0  # A renewal may be in flight, and an outage may extend a lease.
 _ATTEMPT_MIN_S = 0.25
 _ATTEMPT_MAX_S = 3.0
 
@@ -47,6 +49,7 @@ class Leases:
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
         self._held: dict[tuple[int, int], _Held] = {}
+        self._dropped: OrderedDict[tuple[int, int], float] = OrderedDict()  # with their latest end
         self._timers: dict[object, tuple[float, Callable[[], None]]] = {}
         self._thread: threading.Thread | None = None
         self._awake_at = 0.0  # until when the thread sleeps
@@ -69,8 +72,25 @@ class Leases:
                 self._held[job.key].settling = True
 
     def remove(self, job: Job) -> None:
+        """The lease has certainly ended."""
         with self._lock:
             self._held.pop(job.key, None)
+
+    def drop(self, job: Job) -> None:
+        """The settlement has failed. The lease is no longer renewed, but it may still be valid."""
+        now = time.monotonic()
+        with self._lock:
+            while self._dropped and next(iter(self._dropped.values())) < now:
+                self._dropped.popitem(last=False)
+            if (held := self._held.pop(job.key, None)) is not None:
+                end = max(now + held.lease, job._extended_until)
+                self._dropped[job.key] = end + _DROPPED_S
+
+    def unended(self) -> list[tuple[int, int]]:
+        """The keys of all leases that are not known to have ended."""
+        now = time.monotonic()
+        with self._lock:
+            return [*self._held, *(key for key, end in self._dropped.items() if end >= now)]
 
     def replace(self, job: Job) -> bool:
         """Hands a lease to a new Job with the same key. False: the lease has ended."""

@@ -84,6 +84,9 @@ class _Receiver:
     def take(self, jobs: list[Any]) -> None:
         self.engine.collect(self.lane, jobs)
 
+    def leases(self) -> list[tuple[int, int]]:
+        return self.engine.leases()
+
     def cancel(self, key: tuple[int, int], lease_continues: bool) -> None:
         self.engine.cancel(key, lease_continues)
 
