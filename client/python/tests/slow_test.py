@@ -36,7 +36,8 @@ class LimitTest(unittest.TestCase):
             return late if delay > limit else method.response()
 
         clock = mock.patch("holdfast_queue._transport._calls.time", monotonic=lambda: self.now)
-        with clock, mock.patch.object(self.calls, "_attempt", attempt):
+        no_copies = mock.patch("holdfast_queue._transport._calls.OVERLAPPED", ())
+        with clock, no_copies, mock.patch.object(self.calls, "_attempt", attempt):
             self.calls.call(name, METHODS[name].request(**fields), 15, usual)
         return limits
 
@@ -95,6 +96,27 @@ class StreamTest(NodeTest):
         watch, link = self.watch(is_silent=True)
         with mock.patch("holdfast_queue._transport._link_watch._PROBE_S", PATIENCE_S):
             self.assertTrue(watch._must_leave(link, is_late=True))
+
+    def test_only_a_stream_that_keeps_its_leases_is_probed_after_a_second(self) -> None:
+        watch, link = self.watch(is_silent=True)
+        releasing = LinkWatch(self.hf._nodes, lambda: link, print, keeps_leases=False)
+        clock = mock.patch("holdfast_queue._transport._link_watch.time").start()
+        probe = mock.patch.object(LinkWatch, "_is_silent", return_value=True).start()
+        self.addCleanup(mock.patch.stopall)
+        for quiet_s, patiences in ((0.9, []), (1.1, [0.75]), (3.1, [0.75, 3])):
+            probe.reset_mock()
+            clock.monotonic.return_value = link.heard_at + quiet_s
+            for one in (watch, releasing):
+                one._must_leave(link, is_late=False)
+            self.assertEqual([call.args[1] for call in probe.call_args_list], patiences)
+
+    def test_the_streams_at_one_node_share_a_probe(self) -> None:
+        watch, link = self.watch(is_silent=False)
+        link.heard_at -= 10 * PATIENCE_S
+        watch._quiet_s = PATIENCE_S
+        self.assertFalse(watch._is_silent(link.node, PATIENCE_S))
+        with mock.patch.object(watch, "_is_silent", return_value=True):
+            self.assertFalse(watch._must_leave(link, is_late=False))
 
     def test_a_stream_leaves_a_node_that_responds_only_to_probes(self) -> None:
         self.watch(is_silent=False)

@@ -22,6 +22,7 @@ from ._grpc_use import using_grpc
 from ._latency import Latency
 from ._nodes import Node, Nodes
 from ._old_servers import IN_EVERY_RELEASE, new_field_in, probe_for, rejection_of
+from ._overlap import OVERLAPPED, Copy, Overlap, usual_time
 from ._request_slots import RequestSlot, new_request_id
 from ._routes import ROUTED, key_of, read_hint
 from ._statuses import foreign, from_grpc
@@ -179,9 +180,10 @@ class Calls:
             if repeatable and self.nodes.can_leave(node):
                 limit = latency.limit(share, limit)
             try:
-                error = self._attempt(node, method, request, max(limit, 0.001))
+                node, error, had_copies = self._try(node, method, request, max(limit, 0.001))
             except HoldfastError as unsent:  # The client is closed, or has no token.
                 raise _final(unsent, maybe_done) from unsent.__cause__
+            maybe_done = maybe_done or had_copies
             took = min(time.monotonic() - sent, limit)  # The process may have been frozen.
             if not isinstance(error, HoldfastError):
                 latency.responded(took, is_repeat=maybe_done)
@@ -213,6 +215,35 @@ class Calls:
             self._on_retry(node, error)
             if self._closed.wait(wait):
                 raise closed(outcome_known=not maybe_done)
+
+    def _try(self, node: Node, method: Any, request: Any, limit: float) -> tuple[Node, Any, bool]:
+        """One attempt, with copies at other nodes if it stays silent.
+
+        Returns the deciding node, its response or error, and whether the first node was silent.
+        """
+        others = self.nodes.other_than(node) if method.name in OVERLAPPED else []
+        patience = self.nodes.writes.limit(usual_time(request)) if others else limit
+        if 2 * patience > limit:
+            return node, self._attempt(node, method, request, limit), False
+        sent = time.monotonic()
+        outcome = self._attempt(node, method, request, patience)
+        is_temporary = isinstance(outcome, HoldfastError) and outcome.retryable
+        # The code does not show the silence, because a node may end a call at its deadline itself.
+        if not is_temporary or not 0.9 * patience <= time.monotonic() - sent < limit:
+            return node, outcome, False
+        self.nodes.doubt(node)
+
+        def attempt(copy: Copy, timeout: float) -> Any:
+            return self._attempt(copy.node, method, request, timeout, copy)
+
+        nodes = others if len(others) > 1 else [*others, node]
+        try:
+            node, outcome = Overlap(nodes, attempt, patience, sent + limit).run()
+        except RuntimeError:  # The interpreter is exiting, or has no more threads.
+            self.nodes.writes.timed_out(limit)  # The next attempts then need no copies.
+        if not isinstance(outcome, HoldfastError):
+            self.nodes.use(node)
+        return node, outcome, True
 
     def stream_for(self, request: Any) -> EnqueueStream | None:
         """An open stream to the node that would get this enqueue. Only for one thread at a time.
@@ -246,45 +277,54 @@ class Calls:
             return None
         return routes.find(key_of(name, request, routes.shards), timeout)
 
-    def _send(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
-        routes = self.nodes.routes
-        if routes is None or method.name not in ROUTED:
+    def _send(
+        self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None
+    ) -> Any:
+        routes = self.nodes.routes if method.name in ROUTED else None
+        if copy is not None:
+            answer, call = copy.send(node.method(method), request, timeout, node.metadata)
+        elif routes is not None:
+            answer, call = node.method(method).with_call(request, timeout, node.metadata)
+        else:
             return node.method(method)(request, timeout=timeout, metadata=node.metadata)
-        answer, call = node.method(method).with_call(request, timeout, node.metadata)
-        if hint := read_hint(call.initial_metadata()):
+        if routes is not None and (hint := read_hint(call.initial_metadata())):
             routes.learn(key_of(method.name, request, hint.shards), hint)
         return answer
 
-    def _attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+    def _attempt(
+        self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None = None
+    ) -> Any:
         """Returns the response or an error, which is UNIMPLEMENTED only if the node is old."""
         deadline = time.monotonic() + timeout
         while field := new_field_in(method.name, request, node.level):
             name, level = field
             probe = probe_for(level)
-            response = self._attempt(node, probe, probe.request(), timeout)
+            response = self._attempt(node, probe, probe.request(), timeout, copy)
             if rejection := rejection_of(name, level, response):
                 return rejection
             node.level, timeout = max(node.level, level), _until(deadline)
-        response = self._exchange(node, method, request, timeout)
+        response = self._exchange(node, method, request, timeout, copy)
         if not _may_be_old(response) or method.name in IN_EVERY_RELEASE:
             return response
         # A proxy without a route gives the same status as an old node, but for every method.
         probe = METHODS["GetNodeInfo"]
-        info = self._exchange(node, probe, probe.request(), _until(deadline))
+        info = self._exchange(node, probe, probe.request(), _until(deadline), copy)
         if isinstance(info, HoldfastError) and not info._is_from_node:
             return response
         if method.repeatable:
-            response = self._exchange(node, method, request, _until(deadline))
+            response = self._exchange(node, method, request, _until(deadline), copy)
         if _may_be_old(response):
             node.answered()
             message = f"{node.endpoint} is too old for {method.name}; upgrade it"
             return HoldfastError(message, code="UNIMPLEMENTED")
         return response
 
-    def _exchange(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+    def _exchange(
+        self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None
+    ) -> Any:
         try:
             with using_grpc():
-                answer = self._send(node, method, request, timeout)
+                answer = self._send(node, method, request, timeout, copy)
         except grpc.RpcError as error:
             failure = from_grpc(error, node.endpoint)
             if failure.outcome_known and failure._is_from_node:

@@ -15,6 +15,7 @@ from .._model._protocol import messages
 from ._link import Link
 from ._nodes import Nodes
 from ._old_servers import new_field_in
+from ._overlap import SILENT_S
 from ._routes import key_of
 
 _ACTIONS = {"Delete": "delete_jobs", "Complete": "complete_job", "AddSteps": "add_steps"}
@@ -104,19 +105,21 @@ class LinkCalls:
         def time_out() -> None:
             if link.give_up(sequence):
                 latency.timed_out(took())
-                self._nodes.move_from(link.node, late=True)
+                self._nodes.doubt(link.node)
                 on_result(None)
 
         sequence = link.settle(_ACTIONS[method], request, note)
         return time_out
 
-    def limit(self, usual: float) -> float:
-        return self._nodes.writes.limit(usual)
+    def limit(self, link: Link, usual: float) -> float:
+        """A silent settlement soon gets a copy, if there is another node for it."""
+        has_others = self._nodes.other_than(link.node)
+        return self._nodes.writes.limit(min(usual, SILENT_S) if has_others else usual)
 
     def exchange(self, link: Link, method: str, request: Any, patience: float) -> Any:
         """Blocks, and returns the SettlementResult, or None if it is lost."""
         results: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        limit = self.limit(patience)
+        limit = self.limit(link, patience)
         time_out = self.start(link, method, request, results.put, limit)
         link.flush()
         try:

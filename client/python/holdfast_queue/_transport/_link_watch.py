@@ -1,7 +1,7 @@
 """Decides when a Work stream must leave its node. Keepalive alone may need 20 s.
 
-The end of a stream loses the jobs in flight until their leases expire. So a late call or a quiet
-stream only starts a check: a node is silent if another one responds to a probe and it does not.
+A late call or a quiet stream only starts a check: a node is silent if another one responds to a
+probe and it does not. A stream whose end would release its running jobs has more patience.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import Callable
 import grpc
 
 from .._model._errors import HoldfastError
+from .._model._forks import jitter
 from .._model._protocol import METHODS
 from ._grpc_use import using_grpc
 from ._latency import LIMIT_MAX_S
@@ -20,7 +21,11 @@ from ._link import Link
 from ._nodes import Node, Nodes
 from ._statuses import from_grpc
 
-_QUIET_S = 3.0
+_QUIET_S = 1.0
+_SILENT_S = 0.75
+_PATIENT_S = 3.0  # replaces both, if the stream's end releases jobs
+_STALLED_S = 3.0
+_SPREAD_S = 0.05  # The first stream to wake up probes for all streams at its node.
 _PROBE_S = 3.0
 _PROBE_AFTER_LATE_S = 0.3
 _PROBE = METHODS["GetNodeInfo"]
@@ -42,6 +47,7 @@ class LinkWatch:
         self._current = current
         self._leave = leave
         self._keeps_leases = keeps_leases
+        self._quiet_s = _QUIET_S if keeps_leases else _PATIENT_S
         self._wake = threading.Event()
         self._stopped = False
 
@@ -53,14 +59,21 @@ class LinkWatch:
         self._stopped = True
         self._wake.set()
 
-    def _on_late(self, node: Node) -> None:
+    def _on_late(self, node: Node, is_overdue: bool) -> None:
         if (link := self._current()) is not None and link.node is node:
             link.had_late_call = True
-            self._wake.set()
+            if is_overdue:
+                self._wake.set()
+
+    def _quiet_left(self, link: Link) -> float:
+        """The seconds until a probe is due."""
+        return max(link.heard_at, link.node.probed_at) + self._quiet_s - time.monotonic()
 
     def _run(self) -> None:
         while not self._stopped:
-            is_late = self._wake.wait(_QUIET_S)
+            left = 0.0 if (link := self._current()) is None else self._quiet_left(link)
+            wait = left if left > 0 else self._quiet_s
+            is_late = self._wake.wait(wait + jitter.uniform(0, _SPREAD_S))
             self._wake.clear()
             link = self._current()
             if link is not None and not self._stopped and self._must_leave(link, is_late):
@@ -69,11 +82,14 @@ class LinkWatch:
 
     def _must_leave(self, link: Link, is_late: bool) -> bool:
         heard_at = link.heard_at
-        if not is_late and time.monotonic() - heard_at < _QUIET_S:
-            return False
         if not is_late and self._is_stalled(link):
             return True
-        patience = max(_PROBE_AFTER_LATE_S if is_late else _PROBE_S, self._nodes.reads.ample)
+        if not is_late and self._quiet_left(link) > 0:
+            return False
+        if self._keeps_leases and not is_late:
+            patience = _SILENT_S
+        else:
+            patience = max(_PROBE_AFTER_LATE_S if is_late else _PATIENT_S, self._nodes.reads.ample)
         try:
             return self._is_silent(link.node, patience) and link.heard_at == heard_at
         except (HoldfastError, ValueError):  # There is no token, or a channel was closed.
@@ -82,7 +98,7 @@ class LinkWatch:
     def _is_stalled(self, link: Link) -> bool:
         """A node with a hung disk, or without its peers, still responds to probes."""
         waited = time.monotonic() - max(link.heard_at, link.asked_at)
-        is_overdue = link.credits > 0 and waited > self._nodes.writes.limit(_QUIET_S)
+        is_overdue = link.credits > 0 and waited > self._nodes.writes.limit(_STALLED_S)
         return link.had_late_call and is_overdue and self._keeps_leases
 
     @using_grpc()
@@ -91,7 +107,8 @@ class LinkWatch:
         probe = node.method(_PROBE).future(_PROBE.request(), 2 * LIMIT_MAX_S, node.metadata)
         try:
             probe.add_done_callback(lambda _: ended.set())
-            ended.wait(patience)
+            if ended.wait(patience):
+                node.probed_at = time.monotonic()
             for other in self._nodes.other_than(node):
                 if ended.is_set() or self._stopped:
                     break

@@ -32,6 +32,7 @@ class Node:
         self.endpoint = endpoint
         self.is_hinted = is_hinted  # Another node has named it as a leader.
         self.level = 0  # A feature level that it is known to have.
+        self.probed_at = 0.0  # when it last responded to the probe of a quiet Work stream
         self.shortcut = Shortcut(endpoint, options)
         self.options = options
         self._lock = threading.Lock()
@@ -145,7 +146,7 @@ class Nodes:
         jitter.shuffle(self._nodes)
         self._at = 0
         self._lock = threading.Lock()
-        self._listeners: list[Callable[[Node], None]] = []
+        self._listeners: list[Callable[[Node, bool], None]] = []
 
     def __len__(self) -> int:
         return len(self._nodes)
@@ -169,20 +170,42 @@ class Nodes:
         """
         if node.is_hinted and self.routes is not None:
             self.routes.avoid(node)
+        self._move_on(node)
+        if late:
+            self._notify(node, is_overdue=True)
+        return self.current
+
+    def doubt(self, node: Node) -> None:
+        """Like move_from after a short silence, but it keeps a leader that passes a probe."""
+        if node.is_hinted and self.routes is not None:
+            self.routes.check_again(node)
+        self._move_on(node)
+        self._notify(node, is_overdue=False)
+
+    def use(self, node: Node) -> None:
+        """Sends the next calls to this node, if it is a configured one."""
+        with self._lock:
+            if node in self._nodes:
+                self._at = self._nodes.index(node)
+
+    def _move_on(self, node: Node) -> None:
         with self._lock:
             # A leader that was named may also be the endpoint in use.
             if self.current is node or (node.is_hinted and self.current.endpoint == node.endpoint):
                 self._at = (self._at + 1) % len(self._nodes)
-            listeners = list(self._listeners) if late and self.can_leave(node) else []
-        for listener in listeners:
-            listener(node)
-        return self.current
 
-    def on_late(self, listener: Callable[[Node], None]) -> None:
+    def _notify(self, node: Node, *, is_overdue: bool) -> None:
+        with self._lock:
+            listeners = list(self._listeners) if self.can_leave(node) else []
+        for listener in listeners:
+            listener(node, is_overdue)
+
+    def on_late(self, listener: Callable[[Node, bool], None]) -> None:
+        """listener: gets the node, and whether the call has had its full time there."""
         with self._lock:
             self._listeners.append(listener)
 
-    def forget(self, listener: Callable[[Node], None]) -> None:
+    def forget(self, listener: Callable[[Node, bool], None]) -> None:
         with self._lock:
             if listener in self._listeners:
                 self._listeners.remove(listener)

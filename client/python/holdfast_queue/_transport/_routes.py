@@ -3,7 +3,8 @@
 named ──▶ checked in the background ──same cluster──▶ in use ──a call fails──▶ avoided for 30 s
                        └─────────── no answer, or another cluster ───────────────▲
 
-No call waits for a check, so a wrong address delays nothing.
+No call waits for a check, so a wrong address delays nothing. A leader that leaves a call silent for
+a moment is checked again.
 """
 
 from __future__ import annotations
@@ -83,9 +84,17 @@ def key_of(name: str, request: Any, shards: int) -> str:
     return f"#{found.pop()}" if len(found) == 1 else ""
 
 
+def _in_background(check: Callable[[], None]) -> None:
+    try:
+        threading.Thread(target=check, name="holdfast-leader", daemon=True).start()
+    except RuntimeError:
+        pass  # The interpreter is exiting, or has no more threads.
+
+
 @dataclass(eq=False, repr=False)
 class _Leader:
     node: Node
+    key: str  # for which it was first named
     keep_until: float
     usable: bool = False
 
@@ -135,15 +144,9 @@ class Routes:
             self._addresses[key] = hint.address
             if self._closed or hint.address in self._leaders or len(self._leaders) >= NODES_MAX:
                 return
-            leader = _Leader(self._connect(hint.address), time.monotonic() + _AVOID_S)
+            leader = _Leader(self._connect(hint.address), key, time.monotonic() + _AVOID_S)
             self._leaders[hint.address] = leader
-        check = threading.Thread(
-            target=self._check, args=(leader, key, hint), name="holdfast-leader", daemon=True
-        )
-        try:
-            check.start()
-        except RuntimeError:
-            pass  # The interpreter is exiting, or has no more threads.
+        _in_background(lambda: self._check(leader, hint))
 
     def avoid(self, node: Node) -> None:
         """A call or stream has failed at this result of `find`."""
@@ -152,6 +155,22 @@ class Routes:
             if leader is not None and leader.node is node:
                 leader.usable, leader.keep_until = False, time.monotonic() + _AVOID_S
 
+    def check_again(self, node: Node) -> None:
+        """This result of `find` has been silent. It gets no calls until it responds to a probe."""
+        with self._lock:
+            leader = self._leaders.get(node.endpoint)
+            if leader is None or leader.node is not node or not leader.usable:
+                return
+            leader.usable = False
+
+        def check() -> None:
+            if ask(node, leader.key) is None:
+                self.avoid(node)
+            else:
+                leader.usable = True
+
+        _in_background(check)
+
     def close(self) -> None:
         with self._lock:
             self._closed = True
@@ -159,8 +178,8 @@ class Routes:
         for leader in leaders.values():
             leader.node.close()
 
-    def _check(self, leader: _Leader, key: str, named: Hint) -> None:
-        hint = ask(leader.node, key)
+    def _check(self, leader: _Leader, named: Hint) -> None:
+        hint = ask(leader.node, leader.key)
         if hint is not None and hint.cluster == named.cluster:
             leader.usable = True
         else:

@@ -156,7 +156,7 @@ class Settler:
         if (link := link_calls.link_for(method, request)) is None:
             self._on_thread(lambda: self._delete_by_call(deletion, unsure=False))
             return
-        limit = link_calls.limit(self._attempt_timeout())
+        limit = link_calls.limit(link, self._attempt_timeout())
         on_result = partial(self._on_result, deletion)
         time_out = link_calls.start(link, method, request, on_result, limit)
         self._cancel_timer = self._call_later(limit, time_out)
