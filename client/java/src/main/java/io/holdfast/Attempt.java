@@ -50,9 +50,12 @@ final class Attempt {
   Outcome outcome;
 
   private final Tally tally;
+  private final ReceivedLeases received;
   private State state = State.IN_LINE;
 
-  Attempt(io.holdfast.v1.Job message, Binding binding, Tally tally, Sharing sharing) {
+  Attempt(io.holdfast.v1.Job message, ReceivedLeases received, Binding binding, Tally tally,
+      Sharing sharing) {
+    this.received = received;
     this.sharing = sharing;
     this.binding = binding;
     this.tally = tally;
@@ -63,6 +66,11 @@ final class Attempt {
 
   Lease lease() {
     return job.info().getLease();
+  }
+
+  /** Notes the server's word that the lease has ended, so that no report needs to name it. */
+  void confirmEnd() {
+    received.ended(lease());
   }
 
   /** By the node's clock. */

@@ -124,18 +124,18 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   @Override
-  public void take(io.holdfast.v1.Job job) {
+  public void take(io.holdfast.v1.Job job, ReceivedLeases received) {
     if (stoppedAt == null) {
       prefetchCheck.onJob(job.getQueue());
-      runs.get(job.getQueue()).add(hold(job));
+      runs.get(job.getQueue()).add(hold(job, received));
     } else {
-      refuse(job);
+      refuse(job, received);
     }
   }
 
   @Override
-  public void refuse(io.holdfast.v1.Job job) {
-    giveBack(hold(job));
+  public void refuse(io.holdfast.v1.Job job, ReceivedLeases received) {
+    giveBack(hold(job, received));
   }
 
   @Override
@@ -170,12 +170,12 @@ final class Dispatcher implements Feed.Receiver {
     feeds.add(new Feed(calls, loop, this, room, events, subscription.build()));
   }
 
-  private Attempt hold(io.holdfast.v1.Job job) {
+  private Attempt hold(io.holdfast.v1.Job job, ReceivedLeases received) {
     Collector collector = collectors.get(job.getQueue());
     Binding binding = settings.bindings().get(job.getQueue());
     var attempt = collector == null
-        ? new Attempt(job, binding, places.get(binding.slots()).tally, null)
-        : new Attempt(job, binding, collector.tally, collector.sharing);
+        ? new Attempt(job, received, binding, places.get(binding.slots()).tally, null)
+        : new Attempt(job, received, binding, collector.tally, collector.sharing);
     attempt.job.settler = settler;
     held.add(attempt);
     leases.add(attempt);
@@ -361,6 +361,9 @@ final class Dispatcher implements Feed.Receiver {
     var settled =
         settler.settle(attempt.job, kept, limit -> loop.execute(() -> onLimit(attempt, limit)));
     loop.when(settled, (accepted, error) -> {
+      if (error == null || error.isLeaseEnd()) {
+        attempt.confirmEnd();
+      }
       boolean gone = error != null && error.is(ErrorReason.JOB_NOT_FOUND);
       attempt.gone |= gone;
       Throwable unexpected = gone && attempt.job.cancelRequested ? null : error;
@@ -392,7 +395,8 @@ final class Dispatcher implements Feed.Receiver {
     Deadline cancelAt = stoppedAt.plus(stopTimeout);
     boolean dry =
         feeds.stream().allMatch(Feed::isDry) || stoppedAt.plus(STOP_CONFIRMATION).passed();
-    if (held.isEmpty() && dry || cancelAt.plus(STOP_GRACE).passed()) {
+    boolean reporting = feeds.stream().anyMatch(feed -> feed.reports.delaysStop());
+    if (held.isEmpty() && dry && !reporting || cancelAt.plus(STOP_GRACE).passed()) {
       close();
       return;
     }

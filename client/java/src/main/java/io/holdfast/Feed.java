@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import com.google.protobuf.ByteString;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -7,6 +8,7 @@ import io.holdfast.v1.CancelledLease;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.OnDisconnect;
+import io.holdfast.v1.ReportLeasesRequest;
 import io.holdfast.v1.SkippedQueues;
 import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkRequest;
@@ -25,6 +27,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>When a node drains or falls silent, the next stream opens before the old one ends. The stream
  * of a single queue also moves to that queue's leader. It stops pushing first, to keep the order.
+ *
+ * <p>A stream that breaks or falls silent may have lost jobs on their way. Once gRPC has closed it,
+ * no more can arrive, and the feed reports those that have.
  */
 final class Feed {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -47,10 +52,10 @@ final class Feed {
   interface Receiver {
     WorkerHealth health();
 
-    void take(io.holdfast.v1.Job job);
+    void take(io.holdfast.v1.Job job, ReceivedLeases received);
 
     /** Gives back a job that has come too late to be run safely. */
-    void refuse(io.holdfast.v1.Job job);
+    void refuse(io.holdfast.v1.Job job, ReceivedLeases received);
 
     void leaseEnded(CancelledLease ended);
 
@@ -60,6 +65,7 @@ final class Feed {
 
   /** Any thread may read it. */
   volatile boolean connected;
+  final LeaseReports reports;
 
   private final Nodes nodes;
   private final Pace pace;
@@ -88,8 +94,9 @@ final class Feed {
     this.receiver = receiver;
     this.room = room;
     this.events = events;
-    this.subscription = subscription;
+    reports = new LeaseReports(calls);
     endReleasesJobs = subscription.getOnDisconnect() == OnDisconnect.ON_DISCONNECT_RELEASE;
+    this.subscription = subscription.toBuilder().setReportsLeases(!endReleasesJobs).build();
     boolean moves = !endReleasesJobs && subscription.getQueuesCount() == 1;
     routeKey = moves ? subscription.getQueues(0) : "";
   }
@@ -160,6 +167,7 @@ final class Feed {
       subscribedOnce = true;
       link.answered = true;
       link.canSkip = response.getWindow().getSkipsQueues();
+      link.key = response.getWindow().getStreamKey();
       failures = 0;
       stalls = 0;
       outageReported = false;
@@ -168,7 +176,14 @@ final class Feed {
     }
     link.busy |= response.getJobsCount() > 0;
     link.credits = response.getPushingStopped() ? 0 : link.credits - response.getJobsCount();
-    response.getJobsList().forEach(link.silent ? receiver::refuse : receiver::take);
+    for (io.holdfast.v1.Job job : response.getJobsList()) {
+      link.received.add(job.getLease());
+      if (link.silent) {
+        receiver.refuse(job, link.received);
+      } else {
+        receiver.take(job, link.received);
+      }
+    }
     response.getCancelledList().forEach(receiver::leaseEnded);
     if (link == current && response.hasDrain() && nodes.canLeave(link.node)) {
       LOG.info("{} is about to stop", link.node.address);
@@ -183,6 +198,10 @@ final class Feed {
 
   private void onEnd(Link link, HoldfastException error) {
     links.remove(link);
+    boolean orderly = link.halfClosed && error.code() == Status.Code.OK;
+    if (!orderly && !link.key.isEmpty()) {
+      report(link);
+    }
     if (link != current || stopping) {
       return;
     }
@@ -199,6 +218,13 @@ final class Feed {
         Times.doubled(Duration.ofMillis(25), failures / nodes.size(), Duration.ofSeconds(1)));
     Duration pause = Times.clamp(error.retryAfter(), backoff, LINGER);
     loop.after(failures % nodes.size() == 0 ? pause : Duration.ZERO, this::connect);
+  }
+
+  private void report(Link link) {
+    link.received.all().ifPresent(leases -> reports.send(
+        ReportLeasesRequest.newBuilder().setStreamKey(link.key)
+            .addAllQueues(subscription.getQueuesList()).addAllLeases(leases).build(),
+        nodes.after(link.node)));
   }
 
   private void leave(Link link, HoldfastException error) {
@@ -220,7 +246,8 @@ final class Feed {
     old.stopPushing();
     if (!endReleasesJobs || !old.answered) {
       old.halfClose();
-      loop.after(LINGER, () -> old.call.cancel("the stream was replaced", null));
+      Duration linger = old.silent && !old.key.isEmpty() ? Duration.ZERO : LINGER;
+      loop.after(linger, () -> old.call.cancel("the stream was replaced", null));
     }
   }
 
@@ -291,6 +318,8 @@ final class Feed {
     final Node node;
     final ClientCall<WorkRequest, WorkResponse> call;
     final Deadline openedAt = Deadline.after(Duration.ZERO);
+    final ReceivedLeases received = new ReceivedLeases();
+    ByteString key = ByteString.EMPTY; // Empty: the stream cannot be reported.
     WorkerHealth health = WorkerHealth.getDefaultInstance();
     Deadline quietAt = Deadline.after(QUIET);
     Deadline askAt = Deadline.after(ASK_LEADER);
@@ -303,7 +332,7 @@ final class Feed {
     boolean probing;
     boolean silent;
     boolean stopAsked;
-    private boolean halfClosed;
+    boolean halfClosed;
 
     Link(Node node) {
       this.node = node;

@@ -103,12 +103,13 @@ final class Leases {
     }
   }
 
+  /** For a lease whose end the server has reported. */
   void lose(Lease lease, boolean jobIsGone) {
     Held one = held.get(lease);
     if (one != null) {
       one.attempt.gone = jobIsGone;
-      remove(one.attempt);
-      onLost.accept(one.attempt);
+      one.attempt.confirmEnd();
+      giveUp(one);
     }
   }
 
@@ -119,6 +120,11 @@ final class Leases {
       one.attempt.job.cancelRequested = true;
       onCancel.accept(one.attempt);
     }
+  }
+
+  private void giveUp(Held one) {
+    remove(one.attempt);
+    onLost.accept(one.attempt);
   }
 
   private void granted(Held one, com.google.protobuf.Duration remaining) {
@@ -161,7 +167,7 @@ final class Leases {
     if (error != null && error.isLeaseEnd()) {
       lose(one.attempt.lease(), error.is(ErrorReason.JOB_NOT_FOUND));
     } else if (one.end.passed()) {
-      lose(one.attempt.lease(), false);
+      giveUp(one);
     } else {
       renewAfter(one, RETRY);
     }

@@ -32,6 +32,12 @@ final class Nodes {
     return routes.find(key).orElseGet(() -> all.get(current.get()));
   }
 
+  /** Returns the configured node that follows this one. With a single node, it is that one. */
+  Node after(Node node) {
+    int index = indexOf(node.address);
+    return all.get(index < 0 ? current.get() : (index + 1) % all.size());
+  }
+
   boolean isHinted(Node node) {
     return !all.contains(node);
   }
@@ -63,5 +69,9 @@ final class Nodes {
   void close() {
     routes.close();
     all.forEach(Node::close);
+  }
+
+  private int indexOf(String address) {
+    return all.stream().map(node -> node.address).toList().lastIndexOf(address);
   }
 }

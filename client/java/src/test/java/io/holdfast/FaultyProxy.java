@@ -23,6 +23,7 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 
@@ -33,11 +34,15 @@ final class FaultyProxy implements AutoCloseable {
 
   /** Gets a method's name and the number of its call, from 1. Null forwards the call. */
   volatile BiFunction<String, Integer, Status> fault = (method, number) -> null;
-  /** Returns what to send in place of a response. It must keep the type. */
+  /** Returns what to send in place of a response. It must keep the type. Null drops it. */
   volatile UnaryOperator<Object> rewrite = response -> response;
   /** Go out with each forwarded response. Set them before the first call. */
   final Metadata responseHeaders = new Metadata();
 
+  /** All that was forwarded. */
+  final List<Object> requests = new CopyOnWriteArrayList<>();
+
+  private final List<ClientCall<?, ?>> streams = new CopyOnWriteArrayList<>();
   private final Map<String, Integer> calls = new ConcurrentHashMap<>();
   private final ManagedChannel node;
   private final Server server;
@@ -72,6 +77,11 @@ final class FaultyProxy implements AutoCloseable {
     return calls.getOrDefault(method, 0);
   }
 
+  /** Ends the Work streams on both sides. Requires that their workers send nothing meanwhile. */
+  void breakStreams() {
+    streams.forEach(stream -> stream.cancel("the proxy broke the stream", null));
+  }
+
   @Override
   public void close() {
     server.shutdownNow();
@@ -99,7 +109,10 @@ final class FaultyProxy implements AutoCloseable {
       @Override
       @SuppressWarnings("unchecked")
       public void onMessage(R response) {
-        call.sendMessage((R) rewrite.apply(response));
+        R rewritten = (R) rewrite.apply(response);
+        if (rewritten != null) {
+          call.sendMessage(rewritten);
+        }
       }
 
       @Override
@@ -109,9 +122,13 @@ final class FaultyProxy implements AutoCloseable {
     }, new Metadata());
     upstream.request(Integer.MAX_VALUE);
     call.request(Integer.MAX_VALUE);
+    if (call.getMethodDescriptor().getBareMethodName().equals("Work")) {
+      streams.add(upstream);
+    }
     return new ServerCall.Listener<>() {
       @Override
       public void onMessage(Q request) {
+        requests.add(request);
         upstream.sendMessage(request);
       }
 
