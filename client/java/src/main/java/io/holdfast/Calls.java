@@ -7,9 +7,12 @@ import io.grpc.Status;
 import io.holdfast.v1.CallWarning;
 import io.holdfast.v1.ErrorReason;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -19,6 +22,7 @@ import org.slf4j.LoggerFactory;
 final class Calls {
   private static final Logger LOG = LoggerFactory.getLogger(Client.class);
   private static final Duration ATTEMPT_MAX = Duration.ofSeconds(5);
+  private static final Duration OVERLAP_AFTER = Duration.ofMillis(500);
   private static final Duration PAUSE_MIN = Duration.ofMillis(50);
   private static final Duration PAUSE_MAX = Duration.ofMillis(400);
   private static final int FITS_EVERY_MESSAGE = (16 << 20) - (64 << 10);
@@ -49,6 +53,7 @@ final class Calls {
   final Warnings warnings;
   final Pace pace = new Pace(System::nanoTime);
 
+  private final Silences silences = new Silences();
   private volatile boolean closed;
 
   Calls(Nodes nodes, Duration timeout, Warnings warnings) {
@@ -116,7 +121,21 @@ final class Calls {
     return took.toNanos() >= 0.9 * limit.toNanos();
   }
 
-  /** One call. Its attempts run one after another, so it needs no lock. */
+  /** Other nodes would only forward the call to the busy one. A full disk may be local, though. */
+  private static boolean isBusy(HoldfastException error) {
+    return error.code() == Status.Code.RESOURCE_EXHAUSTED && !error.is(ErrorReason.DISK_FULL);
+  }
+
+  private static Duration backoff(HoldfastException error, int earlierPauses) {
+    Duration pause = Times.jitter(Times.doubled(PAUSE_MIN, earlierPauses, PAUSE_MAX));
+    return Times.clamp(error.retryAfter(), pause, Times.LONGEST);
+  }
+
+  /**
+   * One call. Its attempts run one after another. An attempt begins with one copy of the request,
+   * and may get a second one at another node. It ends with a response, or when both have failed.
+   * The lock guards the state while a copy is open, and is never held while the result completes.
+   */
   private final class Call<Q extends Message, R> {
     final CompletableFuture<R> result = new CompletableFuture<>();
     private final MethodDescriptor<Q, R> method;
@@ -127,6 +146,12 @@ final class Calls {
     private final Deadline deadline;
     private final boolean repeatable;
     private final Deadline start = Deadline.after(Duration.ZERO);
+    private final List<Copy> copies = new ArrayList<>(2); // The open ones, oldest first.
+    private final Runnable check = () -> orFail(this::overlap);
+    private boolean overlaps;
+    private Deadline nextCopyAt;
+    private Node lastAsked;
+    private int failedCopies;
     private Failure last;
     private Failure lastRefusal;
     private boolean maybeDone;
@@ -153,6 +178,7 @@ final class Calls {
       try {
         step.run();
       } catch (RuntimeException | Error unexpected) {
+        silences.forget(check);
         fail(HoldfastException.of(unexpected));
       }
     }
@@ -164,29 +190,86 @@ final class Calls {
       }
       String key = nodes.routes.keyOf(request);
       Node node = nodes.pick(key);
-      Q sent = tries == 0 || Requests.waitOf(request).isZero()
-          ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
-      Metadata headers = warnings.withRejections(new Metadata());
-      Duration wait = waitEnd.left();
-      Duration limit = limitAt(node);
-      Deadline sentAt = Deadline.after(Duration.ZERO);
-      OldServers.check(node, request, () -> limitAt(node))
-          .thenCompose(ok ->
-              node.call(method, sent, limits.connection, limitAt(node), headers, replies))
-          .whenComplete((reply, thrown) -> orFail(() -> {
-            Duration took = sentAt.since();
-            if (thrown == null && wait.isZero()) {
-              pace.responded(took);
-            } else if (thrown != null && hasUsedUp(took.minus(wait), limit.minus(wait))) {
-              pace.timedOut(limit.minus(wait));
-            }
-            if (thrown == null) {
-              nodes.routes.learn(key, reply.headers());
-              succeed(reply.message());
-            } else {
-              retry(node, OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown))));
-            }
-          }));
+      Copy copy;
+      synchronized (this) {
+        copy = open(node, key);
+        overlaps = nodes.canLeave(node) && Requests.mayOverlap(request);
+        nextCopyAt = copy.sentAt;
+        lastAsked = node;
+        if (overlaps) {
+          silences.watch(check);
+        }
+      }
+      copy.send();
+    }
+
+    private Copy open(Node node, String key) {
+      var copy = new Copy(node, key);
+      copies.add(copy);
+      return copy;
+    }
+
+    /** Sends a second copy if the only one has been silent for too long. */
+    private void overlap() {
+      Copy second;
+      synchronized (this) {
+        if (!overlaps || copies.size() != 1 || closed || result.isDone()) {
+          return;
+        }
+        Copy first = copies.get(0);
+        if (!first.sentAt.plus(pace.limit(OVERLAP_AFTER)).passed() || !nextCopyAt.passed()
+            || deadline.passed()) {
+          return;
+        }
+        Node other = nodes.after(lastAsked, first.node).orElse(null);
+        if (other == null) {
+          return;
+        }
+        lastAsked = other;
+        second = open(other, first.key);
+      }
+      second.send();
+    }
+
+    private void onReply(Copy copy, Node.Reply<R> reply) {
+      Copy loser;
+      boolean overtook;
+      synchronized (this) {
+        overtook = copies.indexOf(copy) == 1;
+        if (!copies.remove(copy)) {
+          return;
+        }
+        loser = copies.isEmpty() ? null : copies.remove(0);
+        silences.forget(check);
+      }
+      if (loser != null) {
+        loser.cancel(); // Before the result frees the request's slot.
+        if (overtook) {
+          nodes.move(loser.node, copy.node);
+        }
+      }
+      nodes.routes.learn(copy.key, reply.headers());
+      succeed(reply.message());
+    }
+
+    /** No error decides while another copy is open, because that one may still be executed. */
+    private void onError(Copy copy, HoldfastException error) {
+      synchronized (this) {
+        if (!copies.remove(copy)) {
+          return;
+        }
+        note(copy.node, error);
+        if (!copies.isEmpty()) {
+          overlaps &= error.retryable() && !error.isQueueFull();
+          nextCopyAt = Deadline.after(backoff(error, failedCopies++));
+          if (overlaps && !isBusy(error)) {
+            nodes.leave(copy.node);
+          }
+          return;
+        }
+        silences.forget(check);
+      }
+      retry(copy.node, error);
     }
 
     private void succeed(R response) {
@@ -217,8 +300,7 @@ final class Calls {
           ? Times.clamp(share, Duration.ZERO, deadline.left()) : deadline.left();
     }
 
-    private void retry(Node node, HoldfastException error) {
-      LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
+    private void note(Node node, HoldfastException error) {
       maybeDone |= !error.outcomeKnown();
       // A guess that has timed out may be absent too, so it must not hide an earlier failure.
       boolean silentGuess = nodes.isGuess(node) && error.code() == Status.Code.DEADLINE_EXCEEDED;
@@ -226,9 +308,10 @@ final class Calls {
         last = new Failure(node, error);
       }
       lastRefusal = error.isNodesRefusal() || error.isForeign() ? last : lastRefusal;
-      // Other nodes would only forward the call to the busy one. A full disk may be local, though.
-      boolean busy =
-          error.code() == Status.Code.RESOURCE_EXHAUSTED && !error.is(ErrorReason.DISK_FULL);
+    }
+
+    private void retry(Node node, HoldfastException error) {
+      boolean busy = isBusy(error);
       // The configured endpoints decide whether such an error from a named leader counts.
       boolean doubtful = nodes.isHinted(node)
           && (error.code() == Status.Code.UNAUTHENTICATED
@@ -249,8 +332,7 @@ final class Calls {
           fail(error);
           return;
         }
-        Duration backoff = Times.jitter(Times.doubled(PAUSE_MIN, rounds++, PAUSE_MAX));
-        pause = Times.clamp(error.retryAfter(), backoff, Times.LONGEST);
+        pause = backoff(error, rounds++);
       }
       if (pause.compareTo(deadline.left()) >= 0 || maybeDone && !repeatable) {
         fail(summary());
@@ -283,6 +365,65 @@ final class Calls {
           || error.is(ErrorReason.NOT_AUTHENTICATED)
           || error.is(ErrorReason.NOT_PERMITTED);
       result.completeExceptionally(maybeDone && early ? error.withOutcomeKnown(false) : error);
+    }
+
+    /** The request at one node. */
+    private final class Copy {
+      final Node node;
+      final String key;
+      final Deadline sentAt = Deadline.after(Duration.ZERO);
+      private volatile boolean cancelled;
+      private volatile Future<?> inFlight;
+
+      Copy(Node node, String key) {
+        this.node = node;
+        this.key = key;
+      }
+
+      void send() {
+        Q sent = tries == 0 || Requests.waitOf(request).isZero()
+            ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
+        Metadata headers = warnings.withRejections(new Metadata());
+        Duration wait = waitEnd.left();
+        Duration limit = limitAt(node);
+        OldServers.check(node, request, () -> limitAt(node))
+            .thenCompose(ok -> transmit(sent, headers))
+            .whenComplete((reply, thrown) -> orFail(() -> {
+              Duration took = sentAt.since();
+              if (thrown == null) {
+                if (wait.isZero()) {
+                  pace.responded(took);
+                }
+                onReply(this, reply);
+              } else if (!cancelled) {
+                if (hasUsedUp(took.minus(wait), limit.minus(wait))) {
+                  pace.timedOut(limit.minus(wait));
+                }
+                var error = OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown)));
+                LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
+                onError(this, error);
+              }
+            }));
+      }
+
+      void cancel() {
+        cancelled = true;
+        if (inFlight != null) {
+          inFlight.cancel(false);
+        }
+      }
+
+      private CompletableFuture<Node.Reply<R>> transmit(Q sent, Metadata headers) {
+        if (cancelled) {
+          return CompletableFuture.failedFuture(new CancellationException());
+        }
+        var reply = node.call(method, sent, limits.connection, limitAt(node), headers, replies);
+        inFlight = reply;
+        if (cancelled) {
+          reply.cancel(false);
+        }
+        return reply;
+      }
     }
   }
 }

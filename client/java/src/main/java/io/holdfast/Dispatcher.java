@@ -51,6 +51,7 @@ final class Dispatcher implements Feed.Receiver {
   private final WorkerBuilder.Settings settings;
   private final Events events;
   private final List<Feed> feeds = new ArrayList<>();
+  private final Probes probes;
   private final Leases leases;
   private final Settler settler;
   private final PrefetchCheck prefetchCheck;
@@ -73,6 +74,7 @@ final class Dispatcher implements Feed.Receiver {
     stopTimeout = settings.stopTimeout();
     events = new Events(settings.listener(), factory);
     blocked = new BlockedQueues(events);
+    probes = new Probes(calls.nodes, loop);
     leases = new Leases(calls, loop, this::onLost, this::onCancel);
     settler = new Settler(calls, settings.retries(), settings.subscription().getWorker().getName());
     prefetchCheck = new PrefetchCheck(calls, settings.prefetch());
@@ -167,7 +169,7 @@ final class Dispatcher implements Feed.Receiver {
 
   private void addFeed(Calls calls, Feed.Room room, Subscribe.Builder subscription) {
     settings.retries().announce(subscription);
-    feeds.add(new Feed(calls, loop, this, room, events, subscription.build()));
+    feeds.add(new Feed(calls, loop, probes, this, room, events, subscription.build()));
   }
 
   private Attempt hold(io.holdfast.v1.Job job, ReceivedLeases received) {

@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
  */
 final class Feed {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
-  private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
+  private static final Duration WATCH_INTERVAL = Duration.ofMillis(100);
+  private static final Duration SUSPECT = Duration.ofSeconds(1);
   private static final Duration QUIET = Duration.ofSeconds(3);
   private static final Duration ASK_LEADER = Duration.ofSeconds(1);
   private static final Duration LINGER = Duration.ofSeconds(30);
@@ -71,6 +72,7 @@ final class Feed {
   private final Pace pace;
   private final Warnings warnings;
   private final Loop loop;
+  private final Probes probes;
   private final Receiver receiver;
   private final Room room;
   private final Events events;
@@ -85,12 +87,13 @@ final class Feed {
   private boolean subscribedOnce;
   private boolean stopping;
 
-  Feed(Calls calls, Loop loop, Receiver receiver, Room room, Events events,
+  Feed(Calls calls, Loop loop, Probes probes, Receiver receiver, Room room, Events events,
       Subscribe subscription) {
     nodes = calls.nodes;
     pace = calls.pace;
     warnings = calls.warnings;
     this.loop = loop;
+    this.probes = probes;
     this.receiver = receiver;
     this.room = room;
     this.events = events;
@@ -161,6 +164,7 @@ final class Feed {
   }
 
   private void onResponse(Link link, WorkResponse response) {
+    link.suspectAt = Deadline.after(SUSPECT);
     link.quietAt = Deadline.after(QUIET);
     warnings.log(response.getWarningsList());
     if (!link.answered && link == current) {
@@ -202,10 +206,13 @@ final class Feed {
     if (!orderly && !link.key.isEmpty()) {
       report(link);
     }
-    if (link != current || stopping) {
+    if (link != current) {
       return;
     }
     current = null;
+    if (stopping) {
+      return;
+    }
     // The server ends a stream when its token expires. The next one may have a fresh token.
     boolean expired = link.answered && error.code() == Status.Code.UNAUTHENTICATED;
     if (error.isLasting() && !expired && !nodes.isHinted(link.node)
@@ -252,19 +259,29 @@ final class Feed {
   }
 
   private void watch() {
-    if (stopping) {
-      return;
-    }
     loop.after(WATCH_INTERVAL, this::watch);
     Link link = current;
-    if (link == null || link.probing) {
+    // A stopping worker still needs to report a frozen stream that may have lost jobs.
+    if (link == null || stopping && (link.key.isEmpty() || link.credits <= 0)) {
+      return;
+    }
+    // Leaving would release the running jobs, so such a worker waits for the probe's timeout.
+    boolean suspect = !endReleasesJobs && link.suspectAt.passed() && nodes.canLeave(link.node);
+    Node witness = suspect ? probes.witnessAgainst(link.node).orElse(null) : null;
+    if (witness != null) {
+      nodes.move(link.node, witness);
+      giveUp(link, HoldfastException.unavailable(
+          "the node does not respond, while " + witness.address + " does"));
+      return;
+    } else if (link.probing) {
       return;
     }
     Node leader = nodes.routes.find(routeKey).orElse(link.node);
     if (link.answered && !leader.address.equals(link.node.address)) {
       link.stopPushing();
     }
-    if (link.quietAt.passed() && (nodes.canLeave(link.node) || !link.answered)
+    if (suspect && probes.isDue(link.node)
+        || link.quietAt.passed() && (nodes.canLeave(link.node) || !link.answered)
         || link.givesHints && link.busy && link.askAt.passed()) {
       probe(link);
     }
@@ -274,8 +291,8 @@ final class Feed {
     link.probing = true;
     link.busy = false;
     Duration limit = pace.limit(Node.PROBE_TIMEOUT);
-    loop.when(link.node.probe(routeKey, limit), (reply, error) -> {
-      boolean quiet = link.quietAt.passed();
+    loop.when(probes.send(link.node, routeKey, limit), (reply, error) -> {
+      boolean quiet = link.quietAt.passed() || !link.answered;
       link.probing = false;
       link.quietAt = Deadline.after(QUIET);
       link.askAt = Deadline.after(ASK_LEADER);
@@ -321,6 +338,7 @@ final class Feed {
     final ReceivedLeases received = new ReceivedLeases();
     ByteString key = ByteString.EMPTY; // Empty: the stream cannot be reported.
     WorkerHealth health = WorkerHealth.getDefaultInstance();
+    Deadline suspectAt = Deadline.after(SUSPECT);
     Deadline quietAt = Deadline.after(QUIET);
     Deadline askAt = Deadline.after(ASK_LEADER);
     List<String> skipped = List.of(); // As last sent.

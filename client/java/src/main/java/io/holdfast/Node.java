@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.ServiceConfigurationError;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -110,7 +111,10 @@ final class Node {
     return call(method, request, connection, timeout, headers, Futures.CALLBACKS);
   }
 
-  /** Makes one attempt. A response completes the future through {@code replies}. */
+  /**
+   * Makes one attempt. A response completes the future through {@code replies}. Cancelling the
+   * future cancels the call.
+   */
   <Q extends Message, R> CompletableFuture<Reply<R>> call(
       MethodDescriptor<Q, R> method,
       Q request,
@@ -210,6 +214,11 @@ final class Node {
         call.request(2);
         call.sendMessage(request);
         call.halfClose();
+        reply.whenComplete((done, thrown) -> {
+          if (thrown instanceof CancellationException) {
+            call.cancel("the response is no longer needed", null);
+          }
+        });
       } catch (RuntimeException error) {
         reply.completeExceptionally(error);
       } catch (LinkageError clash) {
@@ -232,7 +241,7 @@ final class Node {
     public void onClose(Status status, Metadata trailers) {
       if (status.isOk() && message != null) {
         reply.complete(new Reply<>(message, headers));
-      } else {
+      } else if (!reply.isCancelled()) {
         // Retries and logging must stay off the transport's thread.
         Futures.CALLBACKS.execute(() -> onError(status, trailers));
       }

@@ -3,8 +3,10 @@ package io.holdfast;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** The configured nodes in random order, one of which is in use. Thread-safe. */
 final class Nodes {
@@ -38,6 +40,13 @@ final class Nodes {
     return all.get(index < 0 ? current.get() : (index + 1) % all.size());
   }
 
+  /** Likewise, but skips the address of {@code except}. */
+  Optional<Node> after(Node node, Node except) {
+    Node next = after(node);
+    return Stream.of(next, after(next))
+        .filter(one -> !one.address.equals(except.address)).findFirst();
+  }
+
   boolean isHinted(Node node) {
     return !all.contains(node);
   }
@@ -59,10 +68,19 @@ final class Nodes {
   void leave(Node node) {
     int index = all.indexOf(node);
     if (index < 0) {
-      routes.avoid(node);
+      routes.avoid(node.address);
     } else {
       current.compareAndSet(index, (index + 1) % all.size());
       node.reconnect();
+    }
+  }
+
+  /** Leaves a silent node, also as a named leader, for one that has just responded. */
+  void move(Node silent, Node responsive) {
+    routes.avoid(silent.address);
+    int index = indexOf(responsive.address);
+    if (index >= 0) {
+      current.set(index);
     }
   }
 
@@ -72,6 +90,6 @@ final class Nodes {
   }
 
   private int indexOf(String address) {
-    return all.stream().map(node -> node.address).toList().lastIndexOf(address);
+    return all.stream().map(node -> node.address).toList().indexOf(address);
   }
 }

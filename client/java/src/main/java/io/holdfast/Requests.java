@@ -6,15 +6,20 @@ import holdfast.push.v1.RotatePushSecretRequest;
 import holdfast.push.v1.RotateSubscriberSecretRequest;
 import io.grpc.MethodDescriptor;
 import io.holdfast.v1.AddStepsRequest;
+import io.holdfast.v1.BuryRequest;
 import io.holdfast.v1.ClusterGrpc;
 import io.holdfast.v1.CompleteRequest;
+import io.holdfast.v1.DeleteRequest;
 import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.GetClusterRequest;
 import io.holdfast.v1.KickRequest;
 import io.holdfast.v1.Lease;
+import io.holdfast.v1.ReleaseRequest;
+import io.holdfast.v1.SettlePendingRequest;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -23,6 +28,11 @@ import java.util.stream.Stream;
 /** Reads and sets the fields that many kinds of request share. */
 final class Requests {
   private static final int KICKS_WITH_ID_MAX = 1000;
+  private static final int OVERLAPPING_BYTES_MAX = 1 << 20;
+  private static final Set<Class<?>> OVERLAPPING = Set.of(
+      EnqueueRequest.class, EnqueuePendingRequest.class, SettlePendingRequest.class,
+      DeleteRequest.class, ReleaseRequest.class, BuryRequest.class, CompleteRequest.class,
+      AddStepsRequest.class);
 
   private Requests() {}
 
@@ -72,6 +82,16 @@ final class Requests {
     }
     return !isLargeKick(request) && !(request instanceof RotatePushSecretRequest)
         && !(request instanceof RotateSubscriberSecretRequest);
+  }
+
+  /**
+   * Returns whether two copies may be open at once. That takes an enqueue or a settlement with a
+   * request id. A large request may just be slow to send, and a copy would slow it further.
+   */
+  static boolean mayOverlap(Message request) {
+    return OVERLAPPING.contains(request.getClass())
+        && request.hasField(field(request, "request_id"))
+        && request.getSerializedSize() <= OVERLAPPING_BYTES_MAX;
   }
 
   /** Returns how long the server may hold its answer back on purpose. */

@@ -86,9 +86,9 @@ final class Routes {
     }
   }
 
-  synchronized void avoid(Node node) {
-    if (leaders.get(node.address) == node) {
-      unusable.put(node, Deadline.after(AVOID));
+  synchronized void avoid(String address) {
+    if (leaders.containsKey(address)) {
+      unusable.put(leaders.get(address), Deadline.after(AVOID));
     }
   }
 
@@ -115,7 +115,7 @@ final class Routes {
   }
 
   private void check(Node node, String key, String cluster) {
-    avoid(node);
+    avoid(node.address);
     node.reconnect();
     node.probe(key, Node.PROBE_TIMEOUT).thenAccept(reply -> {
       if (cluster.equals(reply.headers().get(CLUSTER)) && !reply.message().getDraining()) {

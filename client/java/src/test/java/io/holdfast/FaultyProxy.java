@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 
@@ -39,6 +40,8 @@ final class FaultyProxy implements AutoCloseable {
   /** Go out with each forwarded response. Set them before the first call. */
   final Metadata responseHeaders = new Metadata();
 
+  /** Counts the hanging calls that the client has ended. */
+  final AtomicInteger cancelled = new AtomicInteger();
   /** All that was forwarded. */
   final List<Object> requests = new CopyOnWriteArrayList<>();
 
@@ -97,7 +100,12 @@ final class FaultyProxy implements AutoCloseable {
       call.close(status, status.getCause() == null
           ? new Metadata() : Status.trailersFromThrowable(status.getCause()));
     }
-    return new ServerCall.Listener<>() {};
+    return new ServerCall.Listener<>() {
+      @Override
+      public void onCancel() {
+        cancelled.incrementAndGet();
+      }
+    };
   }
 
   private <Q, R> ServerCall.Listener<Q> forward(ServerCall<Q, R> call) {
