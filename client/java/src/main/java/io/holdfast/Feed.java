@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import com.google.protobuf.ByteString;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -7,6 +8,7 @@ import io.holdfast.v1.CancelledLease;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.OnDisconnect;
+import io.holdfast.v1.ReportLeasesRequest;
 import io.holdfast.v1.SkippedQueues;
 import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkRequest;
@@ -25,10 +27,14 @@ import org.slf4j.LoggerFactory;
  *
  * <p>When a node drains or falls silent, the next stream opens before the old one ends. The stream
  * of a single queue also moves to that queue's leader. It stops pushing first, to keep the order.
+ *
+ * <p>A stream that breaks or falls silent may have lost jobs on their way. Once gRPC has closed it,
+ * no more can arrive, and the feed reports those that have.
  */
 final class Feed {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
-  private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
+  private static final Duration WATCH_INTERVAL = Duration.ofMillis(100);
+  private static final Duration SUSPECT = Duration.ofSeconds(1);
   private static final Duration QUIET = Duration.ofSeconds(3);
   private static final Duration ASK_LEADER = Duration.ofSeconds(1);
   private static final Duration LINGER = Duration.ofSeconds(30);
@@ -47,10 +53,10 @@ final class Feed {
   interface Receiver {
     WorkerHealth health();
 
-    void take(io.holdfast.v1.Job job);
+    void take(io.holdfast.v1.Job job, ReceivedLeases received);
 
     /** Gives back a job that has come too late to be run safely. */
-    void refuse(io.holdfast.v1.Job job);
+    void refuse(io.holdfast.v1.Job job, ReceivedLeases received);
 
     void leaseEnded(CancelledLease ended);
 
@@ -60,11 +66,13 @@ final class Feed {
 
   /** Any thread may read it. */
   volatile boolean connected;
+  final LeaseReports reports;
 
   private final Nodes nodes;
   private final Pace pace;
   private final Warnings warnings;
   private final Loop loop;
+  private final Probes probes;
   private final Receiver receiver;
   private final Room room;
   private final Events events;
@@ -79,17 +87,19 @@ final class Feed {
   private boolean subscribedOnce;
   private boolean stopping;
 
-  Feed(Calls calls, Loop loop, Receiver receiver, Room room, Events events,
+  Feed(Calls calls, Loop loop, Probes probes, Receiver receiver, Room room, Events events,
       Subscribe subscription) {
     nodes = calls.nodes;
     pace = calls.pace;
     warnings = calls.warnings;
     this.loop = loop;
+    this.probes = probes;
     this.receiver = receiver;
     this.room = room;
     this.events = events;
-    this.subscription = subscription;
+    reports = new LeaseReports(calls);
     endReleasesJobs = subscription.getOnDisconnect() == OnDisconnect.ON_DISCONNECT_RELEASE;
+    this.subscription = subscription.toBuilder().setReportsLeases(!endReleasesJobs).build();
     boolean moves = !endReleasesJobs && subscription.getQueuesCount() == 1;
     routeKey = moves ? subscription.getQueues(0) : "";
   }
@@ -154,12 +164,14 @@ final class Feed {
   }
 
   private void onResponse(Link link, WorkResponse response) {
+    link.suspectAt = Deadline.after(SUSPECT);
     link.quietAt = Deadline.after(QUIET);
     warnings.log(response.getWarningsList());
     if (!link.answered && link == current) {
       subscribedOnce = true;
       link.answered = true;
       link.canSkip = response.getWindow().getSkipsQueues();
+      link.key = response.getWindow().getStreamKey();
       failures = 0;
       stalls = 0;
       outageReported = false;
@@ -168,7 +180,14 @@ final class Feed {
     }
     link.busy |= response.getJobsCount() > 0;
     link.credits = response.getPushingStopped() ? 0 : link.credits - response.getJobsCount();
-    response.getJobsList().forEach(link.silent ? receiver::refuse : receiver::take);
+    for (io.holdfast.v1.Job job : response.getJobsList()) {
+      link.received.add(job.getLease());
+      if (link.silent) {
+        receiver.refuse(job, link.received);
+      } else {
+        receiver.take(job, link.received);
+      }
+    }
     response.getCancelledList().forEach(receiver::leaseEnded);
     if (link == current && response.hasDrain() && nodes.canLeave(link.node)) {
       LOG.info("{} is about to stop", link.node.address);
@@ -183,10 +202,17 @@ final class Feed {
 
   private void onEnd(Link link, HoldfastException error) {
     links.remove(link);
-    if (link != current || stopping) {
+    boolean orderly = link.halfClosed && error.code() == Status.Code.OK;
+    if (!orderly && !link.key.isEmpty()) {
+      report(link);
+    }
+    if (link != current) {
       return;
     }
     current = null;
+    if (stopping) {
+      return;
+    }
     // The server ends a stream when its token expires. The next one may have a fresh token.
     boolean expired = link.answered && error.code() == Status.Code.UNAUTHENTICATED;
     if (error.isLasting() && !expired && !nodes.isHinted(link.node)
@@ -199,6 +225,13 @@ final class Feed {
         Times.doubled(Duration.ofMillis(25), failures / nodes.size(), Duration.ofSeconds(1)));
     Duration pause = Times.clamp(error.retryAfter(), backoff, LINGER);
     loop.after(failures % nodes.size() == 0 ? pause : Duration.ZERO, this::connect);
+  }
+
+  private void report(Link link) {
+    link.received.all().ifPresent(leases -> reports.send(
+        ReportLeasesRequest.newBuilder().setStreamKey(link.key)
+            .addAllQueues(subscription.getQueuesList()).addAllLeases(leases).build(),
+        nodes.after(link.node)));
   }
 
   private void leave(Link link, HoldfastException error) {
@@ -220,24 +253,35 @@ final class Feed {
     old.stopPushing();
     if (!endReleasesJobs || !old.answered) {
       old.halfClose();
-      loop.after(LINGER, () -> old.call.cancel("the stream was replaced", null));
+      Duration linger = old.silent && !old.key.isEmpty() ? Duration.ZERO : LINGER;
+      loop.after(linger, () -> old.call.cancel("the stream was replaced", null));
     }
   }
 
   private void watch() {
-    if (stopping) {
-      return;
-    }
     loop.after(WATCH_INTERVAL, this::watch);
     Link link = current;
-    if (link == null || link.probing) {
+    // A stopping worker still needs to report a frozen stream that may have lost jobs.
+    if (link == null || stopping && (link.key.isEmpty() || link.credits <= 0)) {
+      return;
+    }
+    // Leaving would release the running jobs, so such a worker waits for the probe's timeout.
+    boolean suspect = !endReleasesJobs && link.suspectAt.passed() && nodes.canLeave(link.node);
+    Node witness = suspect ? probes.witnessAgainst(link.node).orElse(null) : null;
+    if (witness != null) {
+      nodes.move(link.node, witness);
+      giveUp(link, HoldfastException.unavailable(
+          "the node does not respond, while " + witness.address + " does"));
+      return;
+    } else if (link.probing) {
       return;
     }
     Node leader = nodes.routes.find(routeKey).orElse(link.node);
     if (link.answered && !leader.address.equals(link.node.address)) {
       link.stopPushing();
     }
-    if (link.quietAt.passed() && (nodes.canLeave(link.node) || !link.answered)
+    if (suspect && probes.isDue(link.node)
+        || link.quietAt.passed() && (nodes.canLeave(link.node) || !link.answered)
         || link.givesHints && link.busy && link.askAt.passed()) {
       probe(link);
     }
@@ -247,8 +291,8 @@ final class Feed {
     link.probing = true;
     link.busy = false;
     Duration limit = pace.limit(Node.PROBE_TIMEOUT);
-    loop.when(link.node.probe(routeKey, limit), (reply, error) -> {
-      boolean quiet = link.quietAt.passed();
+    loop.when(probes.send(link.node, routeKey, limit), (reply, error) -> {
+      boolean quiet = link.quietAt.passed() || !link.answered;
       link.probing = false;
       link.quietAt = Deadline.after(QUIET);
       link.askAt = Deadline.after(ASK_LEADER);
@@ -291,7 +335,10 @@ final class Feed {
     final Node node;
     final ClientCall<WorkRequest, WorkResponse> call;
     final Deadline openedAt = Deadline.after(Duration.ZERO);
+    final ReceivedLeases received = new ReceivedLeases();
+    ByteString key = ByteString.EMPTY; // Empty: the stream cannot be reported.
     WorkerHealth health = WorkerHealth.getDefaultInstance();
+    Deadline suspectAt = Deadline.after(SUSPECT);
     Deadline quietAt = Deadline.after(QUIET);
     Deadline askAt = Deadline.after(ASK_LEADER);
     List<String> skipped = List.of(); // As last sent.
@@ -303,7 +350,7 @@ final class Feed {
     boolean probing;
     boolean silent;
     boolean stopAsked;
-    private boolean halfClosed;
+    boolean halfClosed;
 
     Link(Node node) {
       this.node = node;
