@@ -22,7 +22,22 @@ absl::Status CheckFitsStream(const v1::CompleteRequest& request) {
   return absl::InvalidArgumentError("the follow-ups together are larger than 15 MiB");
 }
 
+// Whether a verdict's result shows that its lease is no longer valid.
+bool ShowsEndOfLease(const v1::SettlementResult& result) {
+  if (result.has_error() || result.results_size() != 1) return false;
+  if (!result.results(0).has_error()) return true;
+  const std::string reason = DetailsOf(FromRpcStatus(result.results(0).error())).reason;
+  return reason == "JOB_NOT_FOUND" || reason == "LEASE_INVALID";
+}
+
 }  // namespace
+
+std::vector<LeaseKey> Settlements::OpenLeases() const {
+  std::vector<LeaseKey> leases;
+  leases.reserve(verdicts_.size());
+  for (const auto& [sequence, open] : verdicts_) leases.push_back(open.key);
+  return leases;
+}
 
 void Settlements::Send(Open* open, WorkStream* stream) {
   if (stream == nullptr) return;
@@ -180,10 +195,12 @@ std::optional<Settlements::Outcome> Settlements::Take(const v1::SettlementResult
     RefuseFollowUps(&open, error);
     return std::nullopt;
   }
-  const Outcome outcome = {
-      .result = Count(open, result) ? Outcome::Result::kDeleted : Outcome::Result::kNotDeleted,
-      .lease = open.key,
-      .took = now - open.sent};
+  Outcome outcome = {
+      .result = Outcome::Result::kDeleted, .lease = open.key, .took = now - open.sent};
+  if (!Count(open, result)) {
+    outcome.result =
+        ShowsEndOfLease(result) ? Outcome::Result::kNotDeleted : Outcome::Result::kRejected;
+  }
   LeaveLimit(&open);
   if (open.keeps_slot) --slots_kept_;
   verdicts_.erase(sent);

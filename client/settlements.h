@@ -22,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/monotonic_time.h"
 #include "client/blocked_queue.h"
@@ -58,9 +59,10 @@ class Settlements {
       kCancelRequested,
       kLeaseEnded,
       kNotNow,
-      // For a verdict.
+      // For a verdict. kRejected: it failed with an error that may have left the lease valid.
       kDeleted,
       kNotDeleted,
+      kRejected,
     };
     Result result = Result::kRenewed;
     LeaseKey lease;
@@ -89,6 +91,8 @@ class Settlements {
   // Gives back a cancelled job if its follow-ups wait for room. They will never be added.
   void ReturnCancelled(LeaseKey lease);
 
+  // The leases of the verdicts that have no result.
+  std::vector<LeaseKey> OpenLeases() const;
   // Verdicts that have no result and keep their slot.
   uint64_t slots_kept() const { return slots_kept_; }
   // Those of them that wait at a limit, by queue.

@@ -106,6 +106,7 @@ absl::Status Worker::Run() {
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
+      SendReports();
       FollowLeader(now);
       AskAboutRuns(now);
       if (stop_.load()) settlements_.ReturnBlocked(now - kStopWaitsForOutbox);
@@ -124,6 +125,7 @@ absl::Status Worker::Run() {
   runs_probes_.clear();
   EndStreams();
   ReturnLate();
+  FlushReports();
   absl::MutexLock lock(&mutex_);
   return failure_.ok() ? thread_error_ : failure_;
 }
@@ -166,6 +168,7 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
   const MonotonicTime now = MonotonicTime::Now();
   Link& link = links_.at(number);
   if (!link.answered) {
+    link.key = response.window().stream_key();
     link.has_hints = link.stream->HasHint();
     link.node->Record(absl::OkStatus());
     client_->latency_.Observe(now - link.opened);
@@ -214,9 +217,15 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
   const auto outcome = settlements_.Take(result, now, stream());
   if (!outcome.has_value()) return;
   const auto [what, lease, took] = *outcome;
+  if (what == Result::kRejected) {
+    // The job may have come on any of them. A list above the limit already prevents the report.
+    for (auto& [number, link] : links_) {
+      if (link.rejected.size() <= LeaseReports::kLeasesMax) link.rejected.push_back(lease);
+    }
+  }
   if (!result.has_error()) client_->latency_.Observe(took);
   if (what == Result::kDeleted) return runs_.Pass(lease);
-  if (what == Result::kNotDeleted) return runs_.Break(lease, now);
+  if (what == Result::kNotDeleted || what == Result::kRejected) return runs_.Break(lease, now);
   const bool must_end = what == Result::kCancelRequested || what == Result::kLeaseEnded;
   if (must_end && ReturnUnstarted(lease)) return;
   if (what == Result::kCancelRequested) RequestCancel(lease);
@@ -258,6 +267,8 @@ void Worker::AskForJobs() {
   const auto found = links_.find(in_use_);
   if (found == links_.end() || stop_.load()) return;
   Link& link = found->second;
+  // Until its key has arrived, a stream that loses a job could not be reported.
+  if (!link.answered) return;
   uint64_t at_limit = 0;
   if (link.skips_queues) {
     std::vector<std::string> skipped;

@@ -12,6 +12,9 @@
 // leases still hold. A handler that throws or ends its thread has failed the job, and the reason is
 // kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
 //
+// After a stream has broken, it reports the leases that it has (lease_reports.h). Jobs that were
+// lost on their way then return at once, without a failure.
+//
 // A job whose follow-ups find no room keeps its lease, but not its slot. While `parallel` jobs of a
 // queue wait like that, the worker skips that queue. With a server that cannot skip queues, such
 // jobs keep their slots.
@@ -55,6 +58,7 @@
 #include "client/blocked_queue.h"
 #include "client/client.h"
 #include "client/leader_hint.h"
+#include "client/lease_reports.h"
 #include "client/runs.h"
 #include "client/runs_probe.h"
 #include "client/settlements.h"
@@ -194,6 +198,8 @@ class Worker {
     size_t reported_stuck = 0;         // handlers
     uint64_t credits = 0;              // that the node has not used
     std::vector<std::string> skipped;  // as last sent
+    std::string key;                   // for ReportLeases. Empty: it cannot be reported
+    std::vector<LeaseKey> rejected;    // settlements that failed, and may have left their leases
     bool skips_queues = false;         // its node can
     bool answered = false;
     bool stopped_pushing = false;  // was asked to
@@ -263,7 +269,14 @@ class Worker {
   // The link has ended with `status`. Returns what on_unreachable is to be told; OK: nothing.
   absl::Status Leave(uint64_t number, const absl::Status& status)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // The link has ended with `status`. Prepares its report, unless the end was orderly.
+  void ReportLeases(const Link& link, const absl::Status& status)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Sends the reports that are due, once a new stream has shown that its node responds.
+  void SendReports() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  // Gives the remaining reports a last, short chance.
+  void FlushReports() ABSL_LOCKS_EXCLUDED(mutex_);
   // Waits for the streams to end, if need be by force.
   void EndStreams() ABSL_LOCKS_EXCLUDED(mutex_);
   // Gives back what came after the end had been decided.
@@ -306,6 +319,7 @@ class Worker {
   uint32_t serving_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are neither stuck nor ended
   std::set<const WorkItem*> stuck_ ABSL_GUARDED_BY(mutex_);
   Settlements settlements_ ABSL_GUARDED_BY(mutex_);
+  LeaseReports lease_reports_ ABSL_GUARDED_BY(mutex_);
   uint64_t taken_ ABSL_GUARDED_BY(mutex_) = 0;
   bool ending_ ABSL_GUARDED_BY(mutex_) = false;  // handlers' threads return
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);

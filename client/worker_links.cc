@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "client/duration.h"
@@ -22,6 +25,7 @@ constexpr absl::Duration kAnswerWithin = absl::Seconds(5);
 // leader.
 constexpr absl::Duration kStayAtLeast = absl::Seconds(2);
 constexpr absl::Duration kAskForLeaderEvery = absl::Seconds(1);
+constexpr absl::Duration kLeaseReportWithin = absl::Seconds(2);
 constexpr absl::Duration kEndWithin = absl::Seconds(5);
 
 bool IsLasting(const absl::Status& status) {
@@ -68,8 +72,7 @@ void Worker::Connect(MonotonicTime now) {
   v1::Subscribe subscribe;
   for (const std::string& queue : options_.queues) subscribe.add_queues(queue);
   *subscribe.mutable_worker() = DescribeThisWorker(options_.name);
-  // Jobs at a limit keep their slots until the node has said that it can skip their queues.
-  subscribe.set_credits(stop_.load() ? 0 : static_cast<uint32_t>(FreeSlots(0)));
+  subscribe.set_reports_leases(true);
   // A broken connection must not hand a job that is being worked on to another worker.
   subscribe.set_on_disconnect(v1::ON_DISCONNECT_EXPIRE);
   if (options_.lease > absl::ZeroDuration()) *subscribe.mutable_lease() = ToProto(options_.lease);
@@ -81,7 +84,6 @@ void Worker::Connect(MonotonicTime now) {
   link.node = link.leader != nullptr ? link.leader.get() : client_->nodes()->current();
   link.connection = link.node->Connection();
   link.opened = now;
-  link.credits = subscribe.credits();
   link.stream = WorkStream::Open(
       link.connection->holdfast(), subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
@@ -194,10 +196,38 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   return absl::Status(why.code(), DescribeMove(*link.node, why, *next));
 }
 
+void Worker::ReportLeases(const Link& link, const absl::Status& status) {
+  if (status.ok() || link.key.empty()) return;
+  // A job above message_bytes_max would return at once, and break every further stream too.
+  if (!IsForeign(status) && absl::StrContains(status.message(), "larger than max")) return;
+  std::vector<LeaseKey> leases = settlements_.OpenLeases();
+  leases.insert(leases.end(), link.rejected.begin(), link.rejected.end());
+  for (const auto* jobs : {&running_, &unstarted_}) {
+    for (const auto& [lease, held] : *jobs) leases.push_back(lease);
+  }
+  lease_reports_.Add(link.key, options_.queues, leases);
+}
+
+void Worker::SendReports() {
+  const auto link = links_.find(in_use_);
+  if (link == links_.end() || !link->second.answered) return;
+  lease_reports_.SendDue(*link->second.connection, client_->latency_.Limit(kLeaseReportWithin));
+}
+
+void Worker::FlushReports() {
+  LeaseReports reports;
+  {
+    const absl::MutexLock lock(&mutex_);
+    std::swap(reports, lease_reports_);
+  }
+  if (!reports.empty()) reports.Flush(*client_->nodes()->current()->Connection());
+}
+
 void Worker::OnStreamEnded(uint64_t number, const absl::Status& status) {
   absl::Status news;
   {
     absl::MutexLock lock(&mutex_);
+    ReportLeases(links_.at(number), status);
     news = Leave(number, status);
     changed_.SignalAll();
   }

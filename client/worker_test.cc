@@ -2,11 +2,14 @@
 
 #include "client/worker.h"
 
+#include <atomic>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
@@ -20,11 +23,13 @@ namespace {
 
 using Stream = grpc::ServerReaderWriter<v1::WorkResponse, v1::WorkRequest>;
 using Script = std::function<grpc::Status(Stream*)>;
+using OnReport = std::function<grpc::Status(const v1::ReportLeasesRequest&)>;
 
 // Runs its script for each Work stream.
 class ScriptedNode final : public v1::Holdfast::Service {
  public:
-  explicit ScriptedNode(Script script) : script_(std::move(script)) {
+  explicit ScriptedNode(Script script, OnReport on_report = nullptr)
+      : script_(std::move(script)), on_report_(std::move(on_report)) {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
@@ -36,9 +41,16 @@ class ScriptedNode final : public v1::Holdfast::Service {
 
   const std::string& address() const { return address_; }
   grpc::Status Work(grpc::ServerContext*, Stream* stream) override { return script_(stream); }
+  grpc::Status ReportLeases(grpc::ServerContext*, const v1::ReportLeasesRequest* request,
+                            v1::ReportLeasesResponse*) override {
+    if (on_report_ != nullptr) return on_report_(*request);
+    ADD_FAILURE() << "unexpected report: " << request->ShortDebugString();
+    return grpc::Status::OK;
+  }
 
  private:
   const Script script_;
+  const OnReport on_report_;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -111,7 +123,7 @@ TEST(Worker, SettlesAtTheNextNodeWhatItHadWhenItsNodeDrained) {
   });
   const absl::Status status = worker.Run();
   EXPECT_TRUE(status.ok()) << status;
-  EXPECT_EQ(second.credits(), 0u);  // jobs_max allows no further job
+  EXPECT_EQ(second.credits(), 0u);
   EXPECT_EQ(verdict.delete_jobs().leases(0).job_id(), 7u);
   EXPECT_EQ(worker.counts().done, 1u);
 }
@@ -183,15 +195,16 @@ TEST(Worker, SendsAgainWhatABrokenStreamDidNotAnswer) {
   EXPECT_EQ(news, node.address() + " does not answer (Socket closed); trying again");
 }
 
+grpc::Status NotPermitted() {
+  google::rpc::ErrorInfo info;
+  info.set_reason("NOT_PERMITTED");
+  google::rpc::Status details;
+  details.add_details()->PackFrom(info);
+  return {grpc::PERMISSION_DENIED, "lacks the permission work", details.SerializeAsString()};
+}
+
 TEST(Worker, DoesNotReportARejectionAsAnOutage) {
-  ScriptedNode node([](Stream*) {
-    google::rpc::ErrorInfo info;
-    info.set_reason("NOT_PERMITTED");
-    google::rpc::Status details;
-    details.add_details()->PackFrom(info);
-    return grpc::Status(grpc::PERMISSION_DENIED, "lacks the permission work",
-                        details.SerializeAsString());
-  });
+  ScriptedNode node([](Stream*) { return NotPermitted(); });
   Client client({.endpoint = node.address()});
   int outages = 0;
   Worker worker(&client,
@@ -212,6 +225,108 @@ v1::WorkResponse Refused(const v1::Settlement& settlement, absl::StatusCode code
   info.set_reason(reason);
   result->mutable_error()->add_details()->PackFrom(info);
   return response;
+}
+
+// Reads the subscription, and responds with a key.
+void GiveKey(Stream* stream, const std::string& key) {
+  v1::WorkRequest request;
+  stream->Read(&request);
+  EXPECT_TRUE(request.subscribe().reports_leases());
+  EXPECT_EQ(request.subscribe().credits() + request.add_credits(), 0u);
+  v1::WorkResponse response;
+  response.mutable_window()->set_stream_key(key);
+  stream->Write(response);
+}
+
+// Job 1 is deleted, the delete of 2 is rejected, that of 3 gets no result, 4 runs and 5 waits.
+TEST(Worker, ReportsEveryLeaseOfABrokenStreamThatMayBeValid) {
+  std::atomic<int> streams = 0;
+  std::vector<v1::ReportLeasesRequest> reports;
+  absl::Notification runs;
+  absl::Notification reported;
+  const auto script = [&](Stream* stream) {
+    GiveKey(stream, absl::StrCat("key ", ++streams));
+    if (streams > 1) {
+      for (v1::WorkRequest request; stream->Read(&request);) {
+        for (const v1::Settlement& each : request.settlements()) stream->Write(Done(each));
+      }
+      return grpc::Status::OK;
+    }
+    stream->Write(Push(1));
+    stream->Write(Done(NextVerdict(stream)));
+    stream->Write(Push(2));
+    stream->Write(
+        Refused(NextVerdict(stream), absl::StatusCode::kPermissionDenied, "NOT_PERMITTED"));
+    stream->Write(Push(3));
+    NextVerdict(stream);
+    v1::WorkResponse both = Push(4);
+    both.MergeFrom(Push(5, 9));
+    stream->Write(both);
+    runs.WaitForNotification();
+    return grpc::Status(grpc::UNAVAILABLE, "Socket closed");
+  };
+  ScriptedNode node(script, [&](const v1::ReportLeasesRequest& report) {
+    reports.push_back(report);
+    if (reports.size() < 3) return grpc::Status(grpc::UNAVAILABLE, "no leader");
+    reported.Notify();
+    return grpc::Status::OK;
+  });
+  Client client({.endpoint = node.address()});
+  Worker worker(&client, {.queues = {"a", "b"}, .jobs_max = 5}, [&](const WorkItem& item) {
+    if (item.job().id() != 4) return Verdict::Done();
+    runs.Notify();
+    reported.WaitForNotificationWithTimeout(absl::Minutes(1));
+    return Verdict::Done();
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  ASSERT_EQ(reports.size(), 3u);
+  for (const v1::ReportLeasesRequest& report : reports) {
+    EXPECT_EQ(report.stream_key(), "key 1");
+    EXPECT_EQ(report.queues_size(), 2);
+    std::set<LeaseKey> leases;
+    for (const v1::Lease& lease : report.leases()) leases.insert(KeyOf(lease));
+    EXPECT_EQ(leases, (std::set<LeaseKey>{{2, 1}, {3, 1}, {4, 1}, {5, 9}}));
+  }
+}
+
+TEST(Worker, LetsTheLeaseOfAJobThatIsTooLargeForItExpire) {
+  std::atomic<int> streams = 0;
+  ScriptedNode node([&](Stream* stream) {
+    GiveKey(stream, "key");
+    v1::WorkRequest credits;
+    stream->Read(&credits);
+    v1::WorkResponse response = Push(1);
+    const bool is_first = ++streams == 1;
+    if (is_first) response.mutable_jobs(0)->set_body(std::string(5000, 'x'));
+    stream->Write(response);
+    if (!is_first) stream->Write(Done(NextVerdict(stream)));
+    return ReadToTheEnd(stream);
+  });
+  Client client({.endpoint = node.address(), .message_bytes_max = 4096});
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 1},
+                [](const WorkItem&) { return Verdict::Done(); });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(streams, 2);
+}
+
+TEST(LeaseReports, AreNeverTruncatedAndAreBounded) {
+  LeaseReports reports;
+  reports.Add("key", {"q"}, std::vector<LeaseKey>(LeaseReports::kLeasesMax + 1));
+  EXPECT_TRUE(reports.empty());
+
+  std::atomic<int> calls = 0;
+  ScriptedNode server(ReadToTheEnd, [&](const v1::ReportLeasesRequest&) {
+    ++calls;
+    return NotPermitted();
+  });
+  const Node node(server.address(), {});
+  for (int i = 0; i < 20; ++i) reports.Add("key", {"q"}, {});
+  const MonotonicTime deadline = MonotonicTime::Now() + absl::Minutes(1);
+  while (!reports.empty() && MonotonicTime::Now() < deadline) {
+    reports.SendDue(node, absl::Minutes(1));
+    std::this_thread::yield();
+  }
+  EXPECT_EQ(calls, 16);
 }
 
 TEST(Worker, KeepsTheLeaseAndTheSlotWhileTheOutboxIsFull) {
@@ -288,7 +403,7 @@ TEST(Worker, SkipsABlockedQueueOnEachStreamBeforeItAsksForJobs) {
                 [](const WorkItem&) { return Verdict::Done().Then("c", ""); });
   running = &worker;
   EXPECT_TRUE(worker.Run().ok());
-  EXPECT_EQ(heard, "subscribe 1, skip a, credits 1; subscribe 0, skip a, credits 1; skips 0");
+  EXPECT_EQ(heard, "subscribe 0, skip a, credits 1; subscribe 0, skip a, credits 1; skips 0");
 }
 
 // The notice of a cancel is lost with a stream, so the result of a touch must do.
