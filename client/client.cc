@@ -16,6 +16,7 @@
 #include "client/endpoint_list.h"
 #include "client/hook.h"
 #include "client/joint_calls.h"
+#include "client/overlapped_call.h"
 #include "client/unknown_method.h"
 
 namespace holdfast {
@@ -187,6 +188,14 @@ absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat
     return status;
   }
   return ConfirmUnknownMethod(node, status, deadline, send);
+}
+
+grpc::Status Client::SendOverlapped(const char* path, MonotonicTime begin, const Node& node,
+                                    grpc::ClientContext* context,
+                                    const grpc::protobuf::MessageLite& request,
+                                    grpc::protobuf::MessageLite* response) {
+  if (!nodes_.HasOtherThan(node)) return node.Call(path, context, request, response);
+  return OverlappedCall(this, &latency_, path, begin).Run(node, context, request, response);
 }
 
 absl::Status Client::SendOnce(const Node& node, MonotonicTime deadline, const Attempt& attempt,

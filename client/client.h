@@ -12,6 +12,9 @@
 // have changed something, and a node rejects its retry without looking up the id (doubt.h), the
 // error is UNKNOWN with the reason OUTCOME_UNKNOWN.
 //
+// Silence. If an enqueue or a settlement has no response after half a second, or longer in a slow
+// cluster, a copy with the same request id goes to another node (overlapped_call.h).
+//
 // Leaders. If the nodes advertise their addresses, enqueues, reserves and settlements go straight
 // to the leader of their queue (routes.h). After a failure there, they use the endpoints again.
 //
@@ -50,6 +53,7 @@
 #include "client/job_message.h"
 #include "client/job_result.h"
 #include "client/nodes.h"
+#include "client/overlap_paths.h"
 #include "client/pending_handle.h"
 #include "client/pending_renewer.h"
 #include "client/routes.h"
@@ -167,7 +171,13 @@ class Client {
                                 Request request) {
     return Invoke<Response>(
         &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
-          return ((*StubOf<Stub>(node)).*method)(context, request, response);
+          if constexpr (std::is_same_v<Stub, v1::Holdfast::Stub> &&
+                        requires { OverlapPathOf(request); }) {
+            return SendOverlapped(OverlapPathOf(request), MonotonicTime::Now(), node, context,
+                                  request, response);
+          } else {
+            return ((*StubOf<Stub>(node)).*method)(context, request, response);
+          }
         });
   }
   // The same without a generated stub. `path` is "/PACKAGE.SERVICE/METHOD".
@@ -337,6 +347,11 @@ class Client {
   // `sent`: whether the node may have got it.
   absl::Status Try(const Node& node, MonotonicTime deadline, Repeat repeat, const Attempt& attempt,
                    const Routing& routing, bool* sent);
+  // Like Node::Call, with copies at other nodes if `node` stays silent after `begin`.
+  grpc::Status SendOverlapped(const char* path, MonotonicTime begin, const Node& node,
+                              grpc::ClientContext* context,
+                              const grpc::protobuf::MessageLite& request,
+                              grpc::protobuf::MessageLite* response);
   // Makes one attempt, and learns the latency from it.
   absl::Status SendOnce(const Node& node, MonotonicTime deadline, const Attempt& attempt,
                         const Routing& routing);

@@ -32,16 +32,25 @@ absl::StatusOr<EnqueuedJob> EnqueuedJobOf(const v1::EnqueueResult& result) {
       .id = result.job_id(), .duplicate = result.deduplicated(), .replaced = result.replaced()};
 }
 
-template <class Response, class Request, class Method>
-std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Method method,
-                                                            Request request) {
+template <class Response, class Request>
+std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Request request) {
   bool is_in_doubt = false;
   absl::StatusOr<Response> answer = client_->Invoke<Response>(
       &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
+        // The wait on a silent kept stream counts towards the first copy.
+        const MonotonicTime begin = MonotonicTime::Now();
+        const auto call = [&] {
+          if constexpr (std::is_same_v<Request, v1::ReserveRequest>) {
+            return node.holdfast()->Reserve(context, request, response);
+          } else {
+            return client_->SendOverlapped(OverlapPathOf(request), begin, node, context, request,
+                                           response);
+          }
+        };
         if constexpr (std::is_same_v<Request, v1::EnqueueRequest>) {
-          if (callers == 1) return lone_.Send(node, context, request, response);
+          if (callers == 1) return lone_.Send(node, context, request, response, call);
         }
-        grpc::Status last = (node.holdfast()->*method)(context, request, response);
+        grpc::Status last = call();
         is_in_doubt |= LeavesDoubt(FromGrpc(last));
         if (last.ok() || callers == 1 || is_in_doubt) return last;
         // The jobs may fit one by one, but never together. This code ends the retries.
@@ -65,8 +74,7 @@ std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string
     v1::EnqueueRequest request;
     request.set_queue(queue);
     for (const v1::JobSpec* const each : specs) *request.add_jobs() = *each;
-    const auto answer = CallFor<v1::EnqueueResponse>(specs.size(), &v1::Holdfast::Stub::Enqueue,
-                                                     std::move(request));
+    const auto answer = CallFor<v1::EnqueueResponse>(specs.size(), std::move(request));
     std::vector<std::optional<absl::StatusOr<EnqueuedJob>>> jobs;
     if (!answer.has_value()) {
       jobs.resize(specs.size());
@@ -103,7 +111,7 @@ std::vector<std::optional<JointCalls::Reserved>> JointCalls::ReserveFor(size_t c
   IdSlot slot;  // It is kept for the give-back below.
   slot.Identify(&request);
   *request.mutable_request_id_lifetime() = ToProto(RequestIdLifetime(client_->options().timeout));
-  auto answer = CallFor<v1::ReserveResponse>(callers, &v1::Holdfast::Stub::Reserve, request);
+  auto answer = CallFor<v1::ReserveResponse>(callers, request);
   if (!answer.has_value()) return {};
   if (!answer->ok()) return for_all(answer->status());
   auto& leased = *(*answer)->mutable_jobs();
@@ -128,8 +136,7 @@ std::optional<absl::Status> JointCalls::Delete(const v1::Job& job) {
   return deletes_.Run(job.queue(), job.lease(), [&](const std::vector<const v1::Lease*>& leases) {
     v1::DeleteRequest request;
     for (const v1::Lease* const lease : leases) *request.add_leases() = *lease;
-    const auto answer =
-        CallFor<v1::DeleteResponse>(leases.size(), &v1::Holdfast::Stub::Delete, std::move(request));
+    const auto answer = CallFor<v1::DeleteResponse>(leases.size(), std::move(request));
     std::vector<std::optional<absl::Status>> results;
     if (!answer.has_value()) {
       results.resize(leases.size());

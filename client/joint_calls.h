@@ -54,8 +54,8 @@ class JointCalls {
   using Reserved = absl::StatusOr<std::optional<v1::Job>>;
 
   // nullopt: the server refused the call of several `callers`, and no attempt was executed.
-  template <class Response, class Request, class Method>
-  std::optional<absl::StatusOr<Response>> CallFor(size_t callers, Method method, Request request);
+  template <class Response, class Request>
+  std::optional<absl::StatusOr<Response>> CallFor(size_t callers, Request request);
 
   std::vector<std::optional<Reserved>> ReserveFor(size_t callers, const std::string& queue);
 

@@ -24,7 +24,8 @@ absl::Duration TimeLeftOfAttempt(const grpc::ClientContext& context) {
 }  // namespace
 
 grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
-                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response) {
+                                const v1::EnqueueRequest& request, v1::EnqueueResponse* response,
+                                absl::FunctionRef<grpc::Status()> call) {
   const MonotonicTime now = MonotonicTime::Now();
   Streams taken = Take(node, request.queue(), now);
   std::optional<grpc::Status> status;
@@ -40,7 +41,7 @@ grpc::Status LoneEnqueues::Send(const Node& node, grpc::ClientContext* context,
       rests_until_ = now + limits_.rest_after_failure;
     }
   }
-  if (!status.has_value()) status = node.holdfast()->Enqueue(context, request, response);
+  if (!status.has_value()) status = call();
   if (is_lost && !status->ok()) {
     if (const absl::Status error = FromGrpc(*status); !LeavesDoubt(error)) {
       status = UnknownDespite(error);

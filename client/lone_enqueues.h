@@ -15,6 +15,7 @@
 #include <string>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
@@ -42,10 +43,12 @@ class LoneEnqueues {
   explicit LoneEnqueues(const LoneEnqueueLimits& limits = {}) : limits_(limits) {}
 
   // One attempt of Enqueue. On a stream, `context` only gives the deadline and gets no call.
+  // Otherwise `call` sends the request to `node` with `context`, and fills the response.
   // UNKNOWN: also if a stream may have added the job, and the call that repeated it did nothing.
   // REQUIRES: the request has an id, and suits KeptStream::Send.
   grpc::Status Send(const Node& node, grpc::ClientContext* context,
-                    const v1::EnqueueRequest& request, v1::EnqueueResponse* response);
+                    const v1::EnqueueRequest& request, v1::EnqueueResponse* response,
+                    absl::FunctionRef<grpc::Status()> call);
 
  private:
   using Streams = std::list<KeptStream>;

@@ -98,7 +98,10 @@ class LoneEnqueuesTest : public ::testing::Test {
     request.set_request_id(id);
     grpc::ClientContext context;
     context.set_deadline(GrpcDeadline(absl::Minutes(2)));
-    return FromGrpc(lone_->Send(node == nullptr ? node_ : *node, &context, request, &response_));
+    if (node == nullptr) node = &node_;
+    return FromGrpc(lone_->Send(*node, &context, request, &response_, [&] {
+      return node->holdfast()->Enqueue(&context, request, &response_);
+    }));
   }
 
   TwoWayNode server_;

@@ -74,4 +74,17 @@ Node* Nodes::MoveFrom(const Node* node) {
   return current();
 }
 
+void Nodes::Use(const Node& node) {
+  for (size_t at = 0; at < size(); ++at) {
+    if (nodes_[at]->endpoint() == node.endpoint()) return current_.store(at);
+  }
+}
+
+std::vector<Node*> Nodes::InOrder() const {
+  std::vector<Node*> all(size());
+  const size_t first = current_.load();
+  for (size_t i = 0; i < size(); ++i) all[i] = nodes_[(first + i) % size()].get();
+  return all;
+}
+
 }  // namespace holdfast

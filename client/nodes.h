@@ -79,6 +79,14 @@ class Nodes {
   // Puts the next one to use, if `node` is still in use. Returns the one in use, which is `node` if
   // there is no other.
   Node* MoveFrom(const Node* node);
+  // Puts the one with the endpoint of `node` to use, if there is one.
+  void Use(const Node& node);
+  // All of them, from the one in use on.
+  std::vector<Node*> InOrder() const;
+  // Whether one has another endpoint than `node`, which may be a leader that a hint has named.
+  bool HasOtherThan(const Node& node) const {
+    return size() > 1 || current()->endpoint() != node.endpoint();
+  }
 
  private:
   std::vector<std::unique_ptr<Node>> nodes_;
