@@ -106,6 +106,7 @@ absl::Status Worker::Run() {
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
+      WatchSilence();
       SendReports();
       FollowLeader(now);
       AskAboutRuns(now);
@@ -123,6 +124,7 @@ absl::Status Worker::Run() {
   }
   probe_.reset();
   runs_probes_.clear();
+  silence_watches_.clear();
   EndStreams();
   ReturnLate();
   FlushReports();
@@ -174,6 +176,7 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
     client_->latency_.Observe(now - link.opened);
   }
   link.answered = true;
+  link.heard = now;
   link.skips_queues |= response.window().skips_queues();
   link.credits -= std::min<uint64_t>(link.credits, response.jobs_size());
   if (number == in_use_) {

@@ -12,8 +12,9 @@
 // leases still hold. A handler that throws or ends its thread has failed the job, and the reason is
 // kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
 //
-// After a stream has broken, it reports the leases that it has (lease_reports.h). Jobs that were
-// lost on their way then return at once, without a failure.
+// It leaves a frozen node within two seconds, if another one responds (silence_watch.h). After a
+// stream has broken, it reports the leases that it has (lease_reports.h). Jobs that were lost on
+// their way then return at once, without a failure.
 //
 // A job whose follow-ups find no room keeps its lease, but not its slot. While `parallel` jobs of a
 // queue wait like that, the worker skips that queue. With a server that cannot skip queues, such
@@ -62,6 +63,7 @@
 #include "client/runs.h"
 #include "client/runs_probe.h"
 #include "client/settlements.h"
+#include "client/silence_watch.h"
 #include "client/verdict.h"
 #include "client/work_stream.h"
 #include "client/worker_outage.h"
@@ -195,6 +197,7 @@ class Worker {
     std::shared_ptr<const Node> connection;  // to that node
     std::shared_ptr<WorkStream> stream;
     MonotonicTime opened;
+    MonotonicTime heard;               // its last message, or `opened`
     size_t reported_stuck = 0;         // handlers
     uint64_t credits = 0;              // that the node has not used
     std::vector<std::string> skipped;  // as last sent
@@ -206,6 +209,7 @@ class Worker {
     bool given_up = false;         // did not answer the subscription
     bool was_held = false;         // given up, although it was connected
     bool suspected = false;        // left because it did not answer a touch in time
+    bool is_frozen = false;        // cancelled because its node did not respond to a probe
     bool has_hints = false;        // its node names leaders
     bool follows = false;          // stops pushing, in order to move to the leader
   };
@@ -215,6 +219,8 @@ class Worker {
   // Ends the stream in use if it should have answered by now; lets no more jobs come if stopping.
   // Reports the stuck handlers if their number has changed.
   void LookAfterLink(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Cancels the streams whose nodes are frozen.
+  void WatchSilence() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // While jobs come, asks once a second who leads the only queue, and begins to move there.
   void FollowLeader(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The stream in use; nullptr: none.
@@ -329,7 +335,8 @@ class Worker {
   MonotonicTime settling_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime next_log_ ABSL_GUARDED_BY(mutex_);  // the earliest time for any job's log
-  // Only Run's thread uses these five.
+  // Only Run's thread uses these six.
+  std::map<uint64_t, SilenceWatch> silence_watches_;  // by link
   std::list<RunsProbe> runs_probes_;
   BlockedQueueLog blocked_log_;
   std::unique_ptr<HintProbe> probe_;

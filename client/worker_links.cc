@@ -84,6 +84,7 @@ void Worker::Connect(MonotonicTime now) {
   link.node = link.leader != nullptr ? link.leader.get() : client_->nodes()->current();
   link.connection = link.node->Connection();
   link.opened = now;
+  link.heard = now;
   link.stream = WorkStream::Open(
       link.connection->holdfast(), subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
@@ -129,6 +130,27 @@ void Worker::LookAfterLink(MonotonicTime now) {
   }
 }
 
+void Worker::WatchSilence() {
+  // The end of a probe may need a thread that waits for the lock, so a busy watch stays.
+  std::erase_if(silence_watches_, [this](const auto& each) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !links_.contains(each.first) && each.second.is_idle();
+  });
+  // A stream that was left may have lost jobs too, and only its end lets the worker report them.
+  for (auto& [number, link] : links_) {
+    if (link.is_frozen ||
+        !silence_watches_[number].IsFrozen(*link.connection, link.heard, client_->nodes())) {
+      continue;
+    }
+    link.is_frozen = true;
+    link.stream->Cancel();
+    // A hint may name a configured node too.
+    if (Routes* const routes = client_->routes()) routes->Avoid(*link.node);
+    // The end of the stream may take as long as a write that the node does not read.
+    settlements_.StreamEnded(link.stream.get());
+    MoveFrom(number, &link);
+  }
+}
+
 void Worker::FollowLeader(MonotonicTime now) {
   Routes* const routes = client_->routes();
   const auto found = links_.find(in_use_);
@@ -155,9 +177,10 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   const Link& link = links_.at(number);
   settlements_.StreamEnded(link.stream.get());
   if (number != in_use_) {
-    if (!link.suspected || status.ok() || ending_) return absl::OkStatus();
-    return absl::Status(status.code(),
-                        DescribeMove(*link.node, status, *client_->nodes()->current()));
+    if (!(link.suspected || link.is_frozen) || status.ok() || ending_) return absl::OkStatus();
+    const absl::Status why =
+        link.is_frozen ? absl::UnavailableError("no response to a probe") : status;
+    return absl::Status(why.code(), DescribeMove(*link.node, why, *client_->nodes()->current()));
   }
   in_use_ = 0;
   connected_since_ = MonotonicTime::InfiniteFuture();

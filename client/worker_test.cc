@@ -25,6 +25,21 @@ using Stream = grpc::ServerReaderWriter<v1::WorkResponse, v1::WorkRequest>;
 using Script = std::function<grpc::Status(Stream*)>;
 using OnReport = std::function<grpc::Status(const v1::ReportLeasesRequest&)>;
 
+// Responds to probes after `delay`.
+class ProbedAdmin final : public v1::Admin::Service {
+ public:
+  grpc::Status GetNodeInfo(grpc::ServerContext* context, const v1::GetNodeInfoRequest*,
+                           v1::NodeInfo*) override {
+    const MonotonicTime until = MonotonicTime::Now() + delay;
+    while (MonotonicTime::Now() < until && !context->IsCancelled()) {
+      absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(10));
+    }
+    return grpc::Status::OK;
+  }
+
+  absl::Duration delay;
+};
+
 // Runs its script for each Work stream.
 class ScriptedNode final : public v1::Holdfast::Service {
  public:
@@ -33,13 +48,14 @@ class ScriptedNode final : public v1::Holdfast::Service {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-    builder.RegisterService(this);
+    builder.RegisterService(this).RegisterService(&admin_);
     server_ = builder.BuildAndStart();
     address_ = absl::StrCat("127.0.0.1:", port);
   }
   ~ScriptedNode() override { server_->Shutdown(); }
 
   const std::string& address() const { return address_; }
+  ProbedAdmin& admin() { return admin_; }
   grpc::Status Work(grpc::ServerContext*, Stream* stream) override { return script_(stream); }
   grpc::Status ReportLeases(grpc::ServerContext*, const v1::ReportLeasesRequest* request,
                             v1::ReportLeasesResponse*) override {
@@ -51,6 +67,7 @@ class ScriptedNode final : public v1::Holdfast::Service {
  private:
   const Script script_;
   const OnReport on_report_;
+  ProbedAdmin admin_;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -307,6 +324,52 @@ TEST(Worker, LetsTheLeaseOfAJobThatIsTooLargeForItExpire) {
                 [](const WorkItem&) { return Verdict::Done(); });
   EXPECT_TRUE(worker.Run().ok());
   EXPECT_EQ(streams, 2);
+}
+
+// Its connection still works, so no keepalive would ever end the stream.
+TEST(Worker, LeavesANodeThatIgnoresProbesAndReportsAtTheNext) {
+  std::atomic<Worker*> running = nullptr;
+  std::string reported;
+  ScriptedNode frozen([](Stream* stream) {
+    GiveKey(stream, "old");
+    return ReadToTheEnd(stream);
+  });
+  frozen.admin().delay = absl::Hours(1);
+  const auto subscribe = [](Stream* stream) {
+    GiveKey(stream, "new");
+    return ReadToTheEnd(stream);
+  };
+  ScriptedNode next(subscribe, [&](const v1::ReportLeasesRequest& report) {
+    reported = report.stream_key();
+    running.load()->Stop();
+    return grpc::Status::OK;
+  });
+  ScriptedNode also_frozen(ReadToTheEnd);
+  also_frozen.admin().delay = absl::Hours(1);
+  Client client(
+      {.endpoint = frozen.address() + "," + also_frozen.address() + "," + next.address()});
+  Worker worker(&client, {.queues = {"q"}, .idle_exit = absl::Minutes(1)},
+                [](const WorkItem&) { return Verdict::Done(); });
+  running = &worker;
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(reported, "old");
+}
+
+TEST(Worker, StaysIfAllNodesRespondSlowlyToProbes) {
+  std::atomic<int> streams = 0;
+  const auto script = [&](Stream* stream) {
+    ++streams;
+    GiveKey(stream, "key");
+    return ReadToTheEnd(stream);
+  };
+  ScriptedNode first(script);
+  ScriptedNode second(script);
+  first.admin().delay = second.admin().delay = absl::Seconds(2);
+  Client client({.endpoint = first.address() + "," + second.address()});
+  Worker worker(&client, {.queues = {"q"}, .idle_exit = absl::Seconds(5)},
+                [](const WorkItem&) { return Verdict::Done(); });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(streams, 1);
 }
 
 TEST(LeaseReports, AreNeverTruncatedAndAreBounded) {
