@@ -43,6 +43,7 @@ class FaultyProxy:
         self.node = node
         self.delay_s = 0.0  # of each message from the node
         self.abandoned = 0  # calls that the client ended while their response was delayed
+        self.swallowed = b""  # see swallow_jobs
         self.links: set[_Link] = set()
         self._faults: tuple[str, ...] = ()
         self._rejected: collections.Counter[str] = collections.Counter()
@@ -65,6 +66,18 @@ class FaultyProxy:
                     link.reset_calls()
 
         asyncio.run_coroutine_threadsafe(begin(), self._loop).result()
+
+    def swallow_jobs(self) -> None:
+        """Adds the messages on each open Work stream to `swallowed`, instead of delivering them."""
+        async def begin() -> None:
+            for link in self.links:
+                link.swallow_jobs()
+
+        asyncio.run_coroutine_threadsafe(begin(), self._loop).result()
+
+    def cut(self) -> None:
+        """Resets the open streams. Later calls pass."""
+        self.fail()
 
     def heal(self) -> None:
         self._faults = ()
@@ -154,6 +167,7 @@ class _Side(asyncio.Protocol):
 class _Call:
     method: str
     fault: str | None  # replaces the node's response
+    swallows: bool = False
     delayed: collections.deque[Any] = dataclasses.field(default_factory=collections.deque)
 
 
@@ -183,6 +197,10 @@ class _Link:
         for stream in list(self._calls):
             self._respond(stream, "stream_reset")
 
+    def swallow_jobs(self) -> None:
+        for call in self._calls.values():
+            call.swallows = call.method == "Work"
+
     def _forget(self, stream: int) -> None:
         self._proxy.abandoned += bool(self._calls.pop(stream).delayed)
 
@@ -202,7 +220,9 @@ class _Link:
     def _from_node(self, event: Any) -> None:
         if not (call := self._call_of(event)):
             return
-        if not call.fault:
+        if call.swallows and isinstance(event, events.DataReceived):
+            self._proxy.swallowed += event.data
+        elif not call.fault:
             call.delayed.append(event)
             delay_s = 0 if call.method in _LOCAL_METHODS else self._proxy.delay_s
             self._loop.call_later(delay_s, self._deliver, event.stream_id)

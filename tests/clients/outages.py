@@ -7,6 +7,7 @@ import argparse
 import collections
 import concurrent.futures
 import contextlib
+import http.client
 import os
 import time
 from collections.abc import Callable, Iterable, Sequence
@@ -23,6 +24,10 @@ SLOW_CALL_S, SLOW_LEASE_S = 4, 20
 SLOW_ENQUEUE_S = 6  # A new client gives one attempt about 5 s.
 SLOW_JOBS = 160  # five rounds of the role `serve`
 ADDRESSES = 5
+
+
+class Skipped(Exception):
+    """The scenario cannot run with this server."""
 
 
 def stretched(limit_s: float) -> float:
@@ -203,6 +208,42 @@ def stop_with_unsent_completion(scene: Scene) -> None:
     scene.stop(worker)
 
 
+def takes_reports(running: stage.Stage) -> bool:
+    """A node that has ReportLeases rejects an empty report as invalid."""
+    with contextlib.closing(http.client.HTTPConnection(running.leader().ports()["http"],
+                                                       timeout=PATIENCE_S)) as node:
+        node.request("POST", "/v1/Holdfast/ReportLeases", "{}",
+                     {"Content-Type": "application/json"})
+        status = node.getresponse().status
+    assert status in (400, 404, 501), f"an empty report got the status {status}"
+    return status == 400
+
+
+def lost_hand_outs(scene: Scene) -> None:
+    """The leases and the first job outlast the scenario, so only a report can return a job."""
+    if not takes_reports(scene.stage):
+        raise Skipped("the server has no ReportLeases")
+    proxy = scene.proxy()
+    worker = scene.start("work", proxy, lease_s=3600)
+    (held,) = scene.stage.add(scene.name, [{"n": 0, "kind": "ok", "ms": 3_600_000}])
+    scene.wait(lambda: numbers(worker, "start"), "the first job to start")
+
+    scene.step = "the hand-outs"
+    proxy.swallow_jobs()
+    scene.stage.add(scene.name, [{"n": n, "kind": "ok", "ms": 0} for n in (1, 2, 3)])
+    scene.wait(lambda: proxy.swallowed.count(b'"kind"') == 3, "the proxy to swallow three jobs")
+
+    scene.step = "the cut"
+    proxy.cut()
+    scene.recover(proxy, lambda: scene.done() == 3)
+    scene.wait(lambda: len(numbers(worker, "start")) >= 4, "the worker's output")
+    starts = sorted((one["n"], one["attempt"]) for one in worker.events if one["event"] == "start")
+    assert starts == [(n, 1) for n in range(4)], f"jobs and their attempts: {starts}"
+    scene.expect_no_charge(worker)
+    job = scene.stage.job(held)
+    assert job["state"] == "JOB_STATE_RESERVED" and not job["failures"], job
+
+
 def slow_worker(scene: Scene) -> None:
     """The worker with one address sets the pace. One job of each worker outlasts its lease."""
     proxies = {"one": scene.proxy(), "several": scene.proxy(ADDRESSES)}
@@ -243,7 +284,7 @@ def slow_producer(scene: Scene) -> None:
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     worker_starts, worker_goes_on, producer_goes_on, wrong_address, stop_with_unsent_completion,
-    slow_worker, slow_producer)}
+    lost_hand_outs, slow_worker, slow_producer)}
 
 
 def passes(scene: Scene) -> bool:
@@ -251,6 +292,9 @@ def passes(scene: Scene) -> bool:
     with scene:
         try:
             SCENARIOS[scene.name](scene)
+        except Skipped as reason:
+            print(f"SKIPPED: {scene.name}: {reason}", flush=True)
+            return True
         except AssertionError as error:
             log = scene.log.read_text(errors="replace")[-1500:]
             print(f"{scene.name} FAILED at {scene.step}: {error}\n{log}", flush=True)

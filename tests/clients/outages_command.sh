@@ -2,7 +2,7 @@
 # `holdfast work` and `holdfast enqueue` in the roles of CONTRACT.md, as far as outages.py uses
 # them. Without arguments, this is the handler.
 #
-#   outages_command.sh HOLDFAST serve|plain|drive ENDPOINTS QUEUE
+#   outages_command.sh HOLDFAST serve|plain|work|drive ENDPOINTS QUEUE
 
 if [[ ${2-} == drive ]]; then
   while read -r line; do
@@ -16,11 +16,12 @@ elif (($# > 0)); then
 fi
 
 read -r job
-for name in n kind gate; do
+for name in n kind gate ms; do
   [[ $job =~ \"$name\":\ *\"?([^\",\}]*) ]] && declare "$name=${BASH_REMATCH[1]}"
 done
-echo "{\"event\": \"start\", \"n\": ${n:?}}" >&3
-while [[ ${gate?} && ! -e $gate && -d ${gate%/*} ]]; do sleep 0.2; done
+echo "{\"event\": \"start\", \"n\": ${n:?}, \"attempt\": $HOLDFAST_JOB_ATTEMPTS}" >&3
+while ((SECONDS * 1000 < ${ms-0})) && kill -0 "$PPID" 2>/dev/null; do sleep 0.2; done
+while [[ ${gate-} && ! -e $gate && -d ${gate%/*} ]]; do sleep 0.2; done
 if [[ ${kind:?} == chain ]]; then
   echo "{\"queue\": \"$HOLDFAST_JOB_QUEUE.next\", \"body\": \"$n\"}" >>"$HOLDFAST_FOLLOW_UPS"
 fi
