@@ -57,7 +57,9 @@ void Misbehave(const std::string& kind, const holdfast::WorkItem& item) {
 holdfast::Verdict Handle(const holdfast::WorkItem& item) {
   const std::string& task = item.job().body();
   const std::string kind = Field(task, "kind");
-  Say("start", task);
+  std::printf("{\"event\": \"start\", \"n\": %s, \"attempt\": %u}\n", Field(task, "n").c_str(),
+              item.job().attempts());
+  std::fflush(stdout);
   Misbehave(kind, item);
   if (kind == "no_reason") return holdfast::Verdict::Failed();
   const int ms = kind == "slow" ? 3000 : std::stoi(Field(task, "ms"));
