@@ -106,6 +106,8 @@ absl::Status Worker::Run() {
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
+      WatchSilence();
+      SendReports();
       FollowLeader(now);
       AskAboutRuns(now);
       if (stop_.load()) settlements_.ReturnBlocked(now - kStopWaitsForOutbox);
@@ -122,8 +124,10 @@ absl::Status Worker::Run() {
   }
   probe_.reset();
   runs_probes_.clear();
+  silence_watches_.clear();
   EndStreams();
   ReturnLate();
+  FlushReports();
   absl::MutexLock lock(&mutex_);
   return failure_.ok() ? thread_error_ : failure_;
 }
@@ -166,11 +170,13 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
   const MonotonicTime now = MonotonicTime::Now();
   Link& link = links_.at(number);
   if (!link.answered) {
+    link.key = response.window().stream_key();
     link.has_hints = link.stream->HasHint();
     link.node->Record(absl::OkStatus());
     client_->latency_.Observe(now - link.opened);
   }
   link.answered = true;
+  link.heard = now;
   link.skips_queues |= response.window().skips_queues();
   link.credits -= std::min<uint64_t>(link.credits, response.jobs_size());
   if (number == in_use_) {
@@ -214,9 +220,15 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
   const auto outcome = settlements_.Take(result, now, stream());
   if (!outcome.has_value()) return;
   const auto [what, lease, took] = *outcome;
+  if (what == Result::kRejected) {
+    // The job may have come on any of them. A list above the limit already prevents the report.
+    for (auto& [number, link] : links_) {
+      if (link.rejected.size() <= LeaseReports::kLeasesMax) link.rejected.push_back(lease);
+    }
+  }
   if (!result.has_error()) client_->latency_.Observe(took);
   if (what == Result::kDeleted) return runs_.Pass(lease);
-  if (what == Result::kNotDeleted) return runs_.Break(lease, now);
+  if (what == Result::kNotDeleted || what == Result::kRejected) return runs_.Break(lease, now);
   const bool must_end = what == Result::kCancelRequested || what == Result::kLeaseEnded;
   if (must_end && ReturnUnstarted(lease)) return;
   if (what == Result::kCancelRequested) RequestCancel(lease);
@@ -258,6 +270,8 @@ void Worker::AskForJobs() {
   const auto found = links_.find(in_use_);
   if (found == links_.end() || stop_.load()) return;
   Link& link = found->second;
+  // Until its key has arrived, a stream that loses a job could not be reported.
+  if (!link.answered) return;
   uint64_t at_limit = 0;
   if (link.skips_queues) {
     std::vector<std::string> skipped;

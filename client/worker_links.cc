@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "client/duration.h"
@@ -22,6 +25,7 @@ constexpr absl::Duration kAnswerWithin = absl::Seconds(5);
 // leader.
 constexpr absl::Duration kStayAtLeast = absl::Seconds(2);
 constexpr absl::Duration kAskForLeaderEvery = absl::Seconds(1);
+constexpr absl::Duration kLeaseReportWithin = absl::Seconds(2);
 constexpr absl::Duration kEndWithin = absl::Seconds(5);
 
 bool IsLasting(const absl::Status& status) {
@@ -68,8 +72,7 @@ void Worker::Connect(MonotonicTime now) {
   v1::Subscribe subscribe;
   for (const std::string& queue : options_.queues) subscribe.add_queues(queue);
   *subscribe.mutable_worker() = DescribeThisWorker(options_.name);
-  // Jobs at a limit keep their slots until the node has said that it can skip their queues.
-  subscribe.set_credits(stop_.load() ? 0 : static_cast<uint32_t>(FreeSlots(0)));
+  subscribe.set_reports_leases(true);
   // A broken connection must not hand a job that is being worked on to another worker.
   subscribe.set_on_disconnect(v1::ON_DISCONNECT_EXPIRE);
   if (options_.lease > absl::ZeroDuration()) *subscribe.mutable_lease() = ToProto(options_.lease);
@@ -81,7 +84,7 @@ void Worker::Connect(MonotonicTime now) {
   link.node = link.leader != nullptr ? link.leader.get() : client_->nodes()->current();
   link.connection = link.node->Connection();
   link.opened = now;
-  link.credits = subscribe.credits();
+  link.heard = now;
   link.stream = WorkStream::Open(
       link.connection->holdfast(), subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
@@ -127,6 +130,27 @@ void Worker::LookAfterLink(MonotonicTime now) {
   }
 }
 
+void Worker::WatchSilence() {
+  // The end of a probe may need a thread that waits for the lock, so a busy watch stays.
+  std::erase_if(silence_watches_, [this](const auto& each) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !links_.contains(each.first) && each.second.is_idle();
+  });
+  // A stream that was left may have lost jobs too, and only its end lets the worker report them.
+  for (auto& [number, link] : links_) {
+    if (link.is_frozen ||
+        !silence_watches_[number].IsFrozen(*link.connection, link.heard, client_->nodes())) {
+      continue;
+    }
+    link.is_frozen = true;
+    link.stream->Cancel();
+    // A hint may name a configured node too.
+    if (Routes* const routes = client_->routes()) routes->Avoid(*link.node);
+    // The end of the stream may take as long as a write that the node does not read.
+    settlements_.StreamEnded(link.stream.get());
+    MoveFrom(number, &link);
+  }
+}
+
 void Worker::FollowLeader(MonotonicTime now) {
   Routes* const routes = client_->routes();
   const auto found = links_.find(in_use_);
@@ -153,9 +177,10 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   const Link& link = links_.at(number);
   settlements_.StreamEnded(link.stream.get());
   if (number != in_use_) {
-    if (!link.suspected || status.ok() || ending_) return absl::OkStatus();
-    return absl::Status(status.code(),
-                        DescribeMove(*link.node, status, *client_->nodes()->current()));
+    if (!(link.suspected || link.is_frozen) || status.ok() || ending_) return absl::OkStatus();
+    const absl::Status why =
+        link.is_frozen ? absl::UnavailableError("no response to a probe") : status;
+    return absl::Status(why.code(), DescribeMove(*link.node, why, *client_->nodes()->current()));
   }
   in_use_ = 0;
   connected_since_ = MonotonicTime::InfiniteFuture();
@@ -194,10 +219,38 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   return absl::Status(why.code(), DescribeMove(*link.node, why, *next));
 }
 
+void Worker::ReportLeases(const Link& link, const absl::Status& status) {
+  if (status.ok() || link.key.empty()) return;
+  // A job above message_bytes_max would return at once, and break every further stream too.
+  if (!IsForeign(status) && absl::StrContains(status.message(), "larger than max")) return;
+  std::vector<LeaseKey> leases = settlements_.OpenLeases();
+  leases.insert(leases.end(), link.rejected.begin(), link.rejected.end());
+  for (const auto* jobs : {&running_, &unstarted_}) {
+    for (const auto& [lease, held] : *jobs) leases.push_back(lease);
+  }
+  lease_reports_.Add(link.key, options_.queues, leases);
+}
+
+void Worker::SendReports() {
+  const auto link = links_.find(in_use_);
+  if (link == links_.end() || !link->second.answered) return;
+  lease_reports_.SendDue(*link->second.connection, client_->latency_.Limit(kLeaseReportWithin));
+}
+
+void Worker::FlushReports() {
+  LeaseReports reports;
+  {
+    const absl::MutexLock lock(&mutex_);
+    std::swap(reports, lease_reports_);
+  }
+  if (!reports.empty()) reports.Flush(*client_->nodes()->current()->Connection());
+}
+
 void Worker::OnStreamEnded(uint64_t number, const absl::Status& status) {
   absl::Status news;
   {
     absl::MutexLock lock(&mutex_);
+    ReportLeases(links_.at(number), status);
     news = Leave(number, status);
     changed_.SignalAll();
   }
