@@ -27,7 +27,7 @@ _PIP = ("celery[redis]==5.7.0", "dramatiq[redis]==2.2.1", "hiredis==3.5.0", "gev
 _STEP_SECONDS_MAX = 1800
 
 
-def _run(folder: pathlib.Path, *command: object) -> str:
+def run_in(folder: pathlib.Path, *command: object) -> str:
     words = [str(word) for word in command]
     done = subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False,
                           timeout=_STEP_SECONDS_MAX, env=os.environ | {"DO_NOT_TRACK": "1"})
@@ -36,7 +36,7 @@ def _run(folder: pathlib.Path, *command: object) -> str:
     return done.stdout
 
 
-def _once(folder: pathlib.Path, inputs: object, make: Callable[[], object]) -> None:
+def once(folder: pathlib.Path, inputs: object, make: Callable[[], object]) -> None:
     """Removes the folder and calls `make`, unless the folder was made from the same inputs."""
     stamp, digest = folder / "inputs.sha256", hashlib.sha256(repr(inputs).encode()).hexdigest()
     if not stamp.exists() or stamp.read_text() != digest:
@@ -47,8 +47,8 @@ def _once(folder: pathlib.Path, inputs: object, make: Callable[[], object]) -> N
 
 
 def _sources(checkout: pathlib.Path, language: str) -> dict[str, bytes]:
-    names = _run(checkout, "git", "ls-files", "--cached", "--others", "--exclude-standard", "proto",
-                 f"client/{language}").splitlines()
+    names = run_in(checkout, "git", "ls-files", "--cached", "--others", "--exclude-standard",
+                   "proto", f"client/{language}").splitlines()
     return {name: (checkout / name).read_bytes()
             for name in sorted(names) if (checkout / name).is_file()}
 
@@ -56,23 +56,23 @@ def _sources(checkout: pathlib.Path, language: str) -> dict[str, bytes]:
 # Each of the next three installs our library from `source`, or the peers if that is None.
 def _node(home: pathlib.Path, source: pathlib.Path | None) -> None:
     if source:
-        _run(source, "npm", "ci", "--no-audit", "--no-fund")
-        _run(source, "npm", "pack")
+        run_in(source, "npm", "ci", "--no-audit", "--no-fund")
+        run_in(source, "npm", "pack")
     (home / "package.json").write_text("{}")
-    _run(home, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts",
-         *(source.glob("*.tgz") if source else _NPM))
+    run_in(home, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts",
+           *(source.glob("*.tgz") if source else _NPM))
 
 
 def _python(home: pathlib.Path, source: pathlib.Path | None) -> None:
-    _run(home, sys.executable, "-m", "venv", ".")
-    _run(home, "bin/pip", "install", *([source] if source else _PIP))
+    run_in(home, sys.executable, "-m", "venv", ".")
+    run_in(home, "bin/pip", "install", *([source] if source else _PIP))
 
 
 def _java(home: pathlib.Path, source: pathlib.Path | None) -> None:
     shutil.copy(_HERE / "java/pom.xml", home)
-    _run(source or home, "mvn", "-B", "-q", "package",
-         "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies",
-         "-DincludeScope=runtime", f"-DoutputDirectory={home}/lib")
+    run_in(source or home, "mvn", "-B", "-q", "package",
+           "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies",
+           "-DincludeScope=runtime", f"-DoutputDirectory={home}/lib")
     for jar in (source or home).glob("target/*.jar"):
         shutil.copy(jar, home / "lib")
 
@@ -123,16 +123,16 @@ class Cache:
         if language != "go":  # Go has its own cache.
             files = _sources(checkout, language) if system.is_ours else {}
             peers = {"node": _NPM, "python": _PIP, "java": (_HERE / "java/pom.xml").read_text()}
-            _once(home, files or peers[language], lambda: _install_libraries(home, language, files))
+            once(home, files or peers[language], lambda: _install_libraries(home, language, files))
         shutil.copytree(_HERE / language, home, dirs_exist_ok=True)
         if language == "go":
-            _run(home, _GO, "mod", "edit",
-                 f"-replace=holdfast.example/holdfast={checkout}/client/go")
-            _run(home, "env", "CGO_ENABLED=0", _GO, "build", "-mod=mod", "-o", "bin/",
-                 f"./{system.library}")
+            run_in(home, _GO, "mod", "edit",
+                   f"-replace=holdfast.example/holdfast={checkout}/client/go")
+            run_in(home, "env", "CGO_ENABLED=0", _GO, "build", "-mod=mod", "-o", "bin/",
+                   f"./{system.library}")
         elif language == "java":
-            _run(home, "javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", "lib/*",
-                 "Load.java", f"{_java_class(system)}.java")
+            run_in(home, "javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", "lib/*",
+                   "Load.java", f"{_java_class(system)}.java")
         self._installed.add((home, system.library))
 
     def install_servers(self) -> dict[str, str]:
@@ -140,13 +140,13 @@ class Cache:
         rabbitmq, nats = self.folder / "holdfast-rabbitmq", self.folder / "holdfast-nats"
         self._conda(self.bin.parent, *_CONDA)
         self._conda(rabbitmq, _RABBITMQ)
-        _once(nats, _NATS, lambda: _run(
+        once(nats, _NATS, lambda: run_in(
             self.folder, "env", "CGO_ENABLED=0", f"GOBIN={nats}", _GO, "install", _NATS))
         return {"PATH": f"{nats}:{self.bin}:{rabbitmq}/bin:{os.environ['PATH']}",
                 "RABBITMQ_SCRIPTS_DIR": f"{rabbitmq}/lib/rabbitmq/sbin"}
 
     def _conda(self, prefix: pathlib.Path, *packages: str) -> None:
-        _once(prefix, packages, lambda: _run(
+        once(prefix, packages, lambda: run_in(
             self.folder, "micromamba", "create", "-y", "-r", self.folder / "mamba",
             "-p", prefix, "--override-channels", "-c", "conda-forge", *packages))
 
