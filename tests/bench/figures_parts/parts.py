@@ -74,18 +74,18 @@ def _libraries(only: Sequence[str], render: Callable[[Any, tables.Origin], Block
         "--rounds", run.rounds, "--scale", 0.02 if run.is_smoke else 1), run.origin())
 
 
-def _servers(nodes: int, run: Run) -> Measure:
+def _servers(run: Run) -> Measure:
     with contextlib.closing(Cache(run.cache)) as cache:
         env = cache.install_servers()
     light, peers, amqp = run.build(
         "//tests/bench:light_client", "//tests/bench/peers_load:peers_load",
         "//tests/bench:amqp_load")
-    return lambda: tables.servers(nodes, run.results(
-        f"peers-{nodes}", *_script("peers"), "--binary", run.holdfast, "--nodes", nodes,
-        "--only", *tables.SERVERS[nodes], "--rows", *tables.SERVER_ROWS, "--rounds", run.rounds,
-        "--seconds", 1, "--latency-rounds", 0, "--parent", run.cache, "--light-client", light,
-        "--peers-load", peers, "--amqp-load", amqp,
-        env=env, preexec_fn=servers.isolate)[str(nodes)], run.origin())
+    return lambda: tables.servers(run.results(
+        "peers", *_script("peers"), "--binary", run.holdfast, "--only", *tables.SERVERS,
+        "--rows", *tables.SERVER_ROWS, "--rounds", run.rounds, "--seconds", 1,
+        "--latency-rounds", 0, "--parent", run.cache, "--light-client", light,
+        "--peers-load", peers, "--amqp-load", amqp, env=env, preexec_fn=servers.isolate),
+        run.origin())
 
 
 def _failover(run: Run) -> Measure:
@@ -118,8 +118,7 @@ PARTS: dict[str, Callable[[Run], Measure]] = {
     "libraries": functools.partial(_libraries, tables.JOBS, tables.libraries),
     "workflows": functools.partial(_libraries, tables.FLOWS, tables.workflows),
     "failover": _failover,
-    "one-node": functools.partial(_servers, 1),
-    "three-nodes": functools.partial(_servers, 3),
+    "one-node": _servers,
     "backlog": _backlog,
     "neighbours": _neighbours,
 }

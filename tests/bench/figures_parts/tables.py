@@ -18,8 +18,7 @@ FLOWS = ("flows",)
 SERVER_ROWS = {"1 producer": "1 producer", "64 producers, 64 conns": "64 producers",
                "64 producers, 4 conns": "64 producers on 4 connections",
                "64 cycles, 64 conns": "64 cycles", "8 streams": "8 streams"}
-SERVERS = {1: ("library", "light", "stubs", "Redis", "NATS", "NATS-sync", "RabbitMQ", "PostgreSQL"),
-           3: ("library", "light", "stubs", "NATS")}
+SERVERS = ("library", "light", "stubs", "Redis", "NATS", "NATS-sync", "RabbitMQ", "PostgreSQL")
 FAULTS = {"nothing": "none", "kill -9": "the node is killed",
           "cut off": "the node cannot reach the others", "rolling restart": "a rolling restart"}
 NEIGHBOURS = {"flood": "1,000 enqueues in flight", "closes": "18,000 workers disconnect",
@@ -124,29 +123,28 @@ def workflows(results: report.Results, origin: Origin) -> Blocks:
     }
 
 
-def servers(nodes: int, results: dict[str, dict[str, list[float]]], origin: Origin) -> Blocks:
-    names, spreads = SERVERS[nodes], []
+def servers(results: dict[str, dict[str, list[float]]], origin: Origin) -> Blocks:
+    spreads = []
     rates: dict[str, dict[str, float]] = {row: {} for row in SERVER_ROWS}
     for row in SERVER_ROWS:
-        for name in names:
+        for name in SERVERS:
             if len(rounds := results[row].get(name, [])) == origin.rounds:
                 rates[row][name] = statistics.median(rounds)
                 spreads.append(max(rounds) / min(rounds))
             elif (row, name) not in _MAY_BE_EMPTY:
                 raise ValueError(f"{name} lacks rounds of {row}")
-    title = "one node" if nodes == 1 else "three nodes"
-    blocks: Blocks = {(MANUAL, title): _paragraphs(
-        table([title, *(name.replace("-sync", ", synced") for name in names)],
-              [[label, *(shown(rates[row].get(name)) for name in names)]
-               for row, label in SERVER_ROWS.items()]),
-        origin.caption(f"Medians of {origin.rounds} rounds, which typically differ by a factor of "
-                       f"{statistics.median(spreads):.1f}"))}
-    if nodes == 1:
-        blocks[CHART, None] = chart.svg(
+    return {
+        (MANUAL, "one node"): _paragraphs(
+            table(["one node", *(name.replace("-sync", ", synced") for name in SERVERS)],
+                  [[label, *(shown(rates[row].get(name)) for name in SERVERS)]
+                   for row, label in SERVER_ROWS.items()]),
+            origin.caption(f"Medians of {origin.rounds} rounds, which typically differ by a factor "
+                           f"of {statistics.median(spreads):.1f}")),
+        (CHART, None): chart.svg(
             "Jobs per second on one node, with a sync before each reply",
             {label: {_BARS[name]: rate for name, rate in rates[row].items() if name in _BARS}
-             for row, label in SERVER_ROWS.items() if not row.endswith(" 4 conns")})
-    return blocks
+             for row, label in SERVER_ROWS.items() if not row.endswith(" 4 conns")}),
+    }
 
 
 def failover(results: dict[str, Any], origin: Origin) -> Blocks:

@@ -26,7 +26,7 @@ def four_times_as_fast(only: Sequence[str]) -> report.Results:
 
 
 def server_rates() -> dict[str, dict[str, list[float]]]:
-    return {row: {name: [3000, 1000, 1234] for name in tables.SERVERS[1]}
+    return {row: {name: [3000, 1000, 1234] for name in tables.SERVERS}
             for row in tables.SERVER_ROWS}
 
 
@@ -34,8 +34,7 @@ class TablesTest(unittest.TestCase):
     def test_the_parts_fill_exactly_the_markers_of_the_pages(self) -> None:
         blocks = (tables.libraries(four_times_as_fast(tables.JOBS), ORIGIN)
                   | tables.workflows(four_times_as_fast(tables.FLOWS), ORIGIN)
-                  | tables.servers(1, server_rates(), ORIGIN)
-                  | tables.servers(3, server_rates(), ORIGIN) | tables.failover(FAILOVER, ORIGIN)
+                  | tables.servers(server_rates(), ORIGIN) | tables.failover(FAILOVER, ORIGIN)
                   | tables.backlog(BACKLOG, ORIGIN) | tables.neighbours(NEIGHBOURS, ORIGIN))
         for path in (README, MANUAL, RATES):
             page = pathlib.Path(path).read_text(encoding="utf-8")
@@ -72,12 +71,12 @@ class TablesTest(unittest.TestCase):
         del flows["flows/restate/plain"]
         self.assertRaisesRegex(ValueError, "restate", tables.workflows, flows, ORIGIN)
         rates["1 producer"]["Redis"].pop()
-        self.assertRaisesRegex(ValueError, "Redis", tables.servers, 1, rates, ORIGIN)
+        self.assertRaisesRegex(ValueError, "Redis", tables.servers, rates, ORIGIN)
 
     def test_servers_show_medians_and_the_chart_only_those_that_sync(self) -> None:
         rates = server_rates()
         rates["8 streams"] |= {"library": [], "light": [], "NATS": [7000] * 3}
-        blocks = tables.servers(1, rates, ORIGIN)
+        blocks = tables.servers(rates, ORIGIN)
         self.assertIn("| 8 streams | | | 1,230 | 1,230 | 7,000 |", blocks[MANUAL, "one node"])
         self.assertIn(">1,230<", blocks[CHART, None])
         self.assertNotIn("7,000", blocks[CHART, None])

@@ -9,7 +9,6 @@ import pathlib
 import shutil
 import socket
 import statistics
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -23,7 +22,7 @@ BODY = "x" * 100
 
 
 class Missing(Exception):
-    """The system is not installed, lacks this mode, or cannot take the whole load."""
+    """The system is not installed, or cannot take the whole load."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,7 +52,6 @@ class Run:
 
     stack: contextlib.ExitStack
     folder: pathlib.Path
-    nodes: int
     seconds: int
     program: Callable[[str], pathlib.Path]  # the binary of a Bazel target
 
@@ -80,7 +78,7 @@ def _peers_load(run: Run, protocol: str, port: int, load: Load) -> Result:
 
 
 def holdfast(program: str, run: Run, client: str = "grpc") -> Measure:
-    cluster = run.stack.enter_context(Cluster(run.program(program), run.folder, run.nodes))
+    cluster = run.stack.enter_context(Cluster(run.program(program), run.folder, 1))
 
     def measure(load: Load) -> Result | None:
         flags = ["--connections", load.connections, "--in-flight", load.in_flight]
@@ -99,8 +97,7 @@ def holdfast(program: str, run: Run, client: str = "grpc") -> Measure:
 
 def holdfast_light(run: Run, request_ids: bool = False) -> Measure:
     program = run.program("//tests/bench:light_client")
-    cluster = run.stack.enter_context(
-        Cluster(run.program("//server:holdfast"), run.folder, run.nodes))
+    cluster = run.stack.enter_context(Cluster(run.program("//server:holdfast"), run.folder, 1))
 
     def measure(load: Load) -> Result | None:
         if load.scenario == "enqueue-stream":
@@ -119,8 +116,6 @@ def holdfast_light(run: Run, request_ids: bool = False) -> Measure:
 
 
 def echo(run: Run) -> Measure:
-    if run.nodes > 1:
-        raise Missing("the echo server has no replicas")
     port = reserve_port()
     server = run.start(run.program("//tests/bench/peers_load:echo_server"), port,
                        run.folder / "echo.log")
@@ -130,8 +125,6 @@ def echo(run: Run) -> Measure:
 
 def redis(run: Run) -> Measure:
     _require("redis-server")
-    if run.nodes > 1:
-        raise Missing("Redis has no quorum writes")
     port = reserve_port()
     run.start("redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", run.folder,
               "--save", "", "--appendonly", "yes", "--appendfsync", "always").await_start(
@@ -141,7 +134,6 @@ def redis(run: Run) -> Measure:
 
 
 def _ask_jetstream(port: int, subject: str, request: object) -> Any:
-    time.sleep(0.2)  # it is polled during elections
     text = json.dumps(request)
     with socket.create_connection(("127.0.0.1", port), 1) as link, link.makefile() as lines:
         link.sendall(('CONNECT {"verbose":false}\r\nSUB setup 1\r\n'
@@ -152,44 +144,25 @@ def _ask_jetstream(port: int, subject: str, request: object) -> Any:
     return answer
 
 
-def _move_consumer(port: int, leader: str) -> bool:
-    """True if that node leads the consumer. Otherwise, this starts another election."""
-    now = _ask_jetstream(port, "CONSUMER.INFO.bench.workers", {})["cluster"].get("leader")
-    if now and now != leader:
-        _ask_jetstream(port, "CONSUMER.LEADER.STEPDOWN.bench.workers", {})
-    return bool(now == leader)
-
-
 def nats(sync: str, run: Run) -> Measure:
     _require("nats-server")
     if sync and "v2.9." in output("nats-server", "--version"):
         raise Missing("syncing each write requires NATS 2.10")
-    ports = [reserve_port() for _ in range(run.nodes)]
-    routes = [f"127.0.0.1:{reserve_port()}" for _ in ports]
-    for port, route in zip(ports, routes, strict=True):
-        text = (f'listen: "127.0.0.1:{port}"\nserver_name: n{port}\n'
-                f'jetstream {{\nstore_dir: "{run.folder}/{port}"\n{sync}\n}}\n')
-        if run.nodes > 1:
-            urls = json.dumps([f"nats://{other}" for other in routes])
-            text += f'cluster {{ name: bench, listen: "{route}", routes: {urls} }}\n'
-        (config := run.folder / f"{port}.conf").write_text(text)
-        node = run.start("nats-server", "-c", config)
-    stream = node.await_start(lambda: _ask_jetstream(ports[0], "STREAM.CREATE.bench", {
-        "name": "bench", "retention": "workqueue", "storage": "file", "num_replicas": run.nodes}))
-    node.await_start(lambda: _ask_jetstream(ports[0], "CONSUMER.DURABLE.CREATE.bench.workers", {
+    port, config = reserve_port(), run.folder / "nats.conf"
+    config.write_text(f'listen: "127.0.0.1:{port}"\n'
+                      f'jetstream {{\nstore_dir: "{run.folder}/data"\n{sync}\n}}\n')
+    node = run.start("nats-server", "-c", config)
+    node.await_start(lambda: _ask_jetstream(port, "STREAM.CREATE.bench", {
+        "name": "bench", "retention": "workqueue", "storage": "file"}))
+    node.await_start(lambda: _ask_jetstream(port, "CONSUMER.DURABLE.CREATE.bench.workers", {
         "stream_name": "bench", "config": {"durable_name": "workers", "ack_policy": "explicit"}}))
-    if run.nodes == 1:
-        return functools.partial(_peers_load, run, "nats", ports[0])
-    # Holdfast's clients call the queue's leader, so no pull or ack should need another hop either.
-    leader = stream["cluster"]["leader"]
-    node.await_start(lambda: _move_consumer(ports[0], leader))
-    return functools.partial(_peers_load, run, "nats", int(leader[1:]))
+    return functools.partial(_peers_load, run, "nats", port)
 
 
 def rabbit(run: Run) -> Measure:
     _require(rabbitmq.SERVER)
     peer = run.stack.enter_context(
-        rabbitmq.RabbitMq(run.program("//tests/bench:amqp_load"), run.folder, run.nodes))
+        rabbitmq.RabbitMq(run.program("//tests/bench:amqp_load"), run.folder))
     return lambda load: None if load.rate else Result(peer.measure(
         "work" if load.scenario == "cycle" else "publish", "--connections", load.connections,
         "--outstanding", load.in_flight, "--seconds", run.seconds)["jobs_per_second"])
@@ -226,8 +199,6 @@ def postgres(run: Run) -> Measure:
     if found := shutil.which("postgres"):
         programs = pathlib.Path(found).resolve().parent
     _require(programs / "postgres")
-    if run.nodes > 1:
-        raise Missing("PostgreSQL is measured on one node only")
     user = []
     if os.geteuid() == 0:  # PostgreSQL does not run as root
         user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
@@ -258,11 +229,11 @@ def postgres(run: Run) -> Measure:
     return measure
 
 
-_QUORUM = "fsync on a majority before each reply"
+_SYNCED = "fsync before each reply"
 # By column: how to start it, and its durability.
 SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
     "library": (functools.partial(holdfast, "//server:holdfast", client="library"),
-                f"Holdfast, {_QUORUM}; its C++ library, always on one connection"),
+                f"Holdfast, {_SYNCED}; its C++ library, always on one connection"),
     "light": (holdfast_light, "the same with a client as light as those of Redis and NATS"),
     "light-ids": (functools.partial(holdfast_light, request_ids=True),
                   "as light, with a request id in each call, as the libraries send"),
@@ -273,6 +244,6 @@ SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
     "Redis": (redis, "a stream, fsync before each reply (appendfsync always)"),
     "NATS": (functools.partial(nats, ""), "JetStream, fsync every two minutes"),
     "NATS-sync": (functools.partial(nats, "sync_interval: always"), "JetStream, fsync per message"),
-    "RabbitMQ": (rabbit, f"a quorum queue, {_QUORUM}; pushes jobs, and does not confirm acks"),
+    "RabbitMQ": (rabbit, f"a quorum queue, {_SYNCED}; pushes jobs, and does not confirm acks"),
     "PostgreSQL": (postgres, "SKIP LOCKED, fsync before each reply; a stream inserts 1,000 rows"),
 }
