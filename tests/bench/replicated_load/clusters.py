@@ -139,16 +139,18 @@ class RabbitMq(Cluster):
 
     def start(self) -> None:
         self._write(".erlang.cookie", secrets.token_hex()).chmod(0o400)
-        flags = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}"
+        tls = ""
         if self.site.certificates:
             ca, certificate, key = self._tls_files(0)
             files = (f'[{{cacertfile, "{ca}"}}, {{certfile, "{certificate}"}}, '
                      f'{{keyfile, "{key}"}}, {{verify, verify_peer}}]')
             options = self._write("peers.conf", f"[{{server, {files}}}, {{client, {files}}}].")
-            flags += f" -proto_dist inet_tls -ssl_dist_optfile {options}"
+            tls = f"-proto_dist inet_tls -ssl_dist_optfile {options}"
         self._env = {
             "PATH": f"{self.home}/bin:{os.environ['PATH']}", "HOME": str(self.folder),
-            "LANG": "C.UTF-8", "ERL_EPMD_ADDRESS": "127.0.0.1", "ERL_FLAGS": flags,
+            "LANG": "C.UTF-8", "ERL_EPMD_ADDRESS": "127.0.0.1",
+            "ERL_FLAGS": "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": tls, "RABBITMQ_CTL_ERL_ARGS": tls,
             # The script then becomes the server, instead of staying as its parent.
             "RUNNING_UNDER_SYSTEMD": "true",
             "RABBITMQ_MNESIA_BASE": str(self.folder), "RABBITMQ_LOG_BASE": str(self.folder),
