@@ -19,11 +19,7 @@ namespace {
 void EndDueJob(QueueState* queue, SetKind kind, JobNode* node, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   if (kind == SetKind::kReserved) {
-    if (machine->tables.holders.IsClosed(node->job.holder)) {
-      lifecycle.ReturnFromClosedHolder(queue, node);
-    } else {
-      lifecycle.ExpireLease(queue, node);
-    }
+    lifecycle.EndLease(queue, node);
   } else if (kind == SetKind::kDelayed) {
     lifecycle.Unlink(queue, node);
     lifecycle.MakeReady(queue, node);
@@ -170,7 +166,7 @@ size_t CollectHolder(const Holder& holder, size_t room, MachineParts* machine) {
     CHECK(held->First() != nullptr);
     JobNode* node = machine->tables.jobs.Find(JobId(held->First()->id));
     if (QueueState* queue = machine->tables.queues.FindOwner(node->job)) {
-      machine->lifecycle.ReturnFromClosedHolder(queue, node);
+      machine->lifecycle.EndLease(queue, node);
     } else {
       machine->lifecycle.DeletePurged(node);
     }

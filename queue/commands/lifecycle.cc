@@ -274,6 +274,11 @@ void Lifecycle::EndCancelled(QueueState* queue, JobNode* node) {
   Finish(queue, node, {.ending = Ending::kCancelled});
 }
 
+void Lifecycle::EndLease(QueueState* queue, JobNode* node) {
+  if (tables_->holders.IsClosed(node->job.holder)) return ReturnFromClosedHolder(queue, node);
+  ExpireLease(queue, node);
+}
+
 void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   Job& job = node->job;
   if (job.is_cancelled && !MutantIs(Mutant::kCancelledJobComesBack)) {
@@ -311,6 +316,9 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
 
 void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   if (node->job.is_cancelled) return EndCancelled(queue, node);
+  if (node->job.holder.is_reportable() && NeverArrives(node->job, globals_->token_floor())) {
+    return ExpireLease(queue, node);
+  }
   notices_->NoteEnded(node->job, EndedLease::Why::kHolderClosed);
   // Only a report closes such a holder, and it has moved the jobs that arrived.
   if (node->job.holder.is_reportable() && !MutantIs(Mutant::kReportCountsAttempt)) {
@@ -401,10 +409,9 @@ JobNode* Lifecycle::BringUpToDate(JobNode* node) {
   if (queue == nullptr) return nullptr;
   const Job& job = node->job;
   if (job.state == JobState::kReserved) {
-    const bool is_closed = tables_->holders.IsClosed(job.holder);
-    if (!is_closed && job.due > now) return node;
+    if (!tables_->holders.IsClosed(job.holder) && job.due > now) return node;
     const bool finishes = job.is_cancelled;
-    is_closed ? ReturnFromClosedHolder(queue, node) : ExpireLease(queue, node);
+    EndLease(queue, node);
     if (finishes) return nullptr;
   }
   if (IsPending(job)) return node;

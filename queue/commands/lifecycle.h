@@ -132,11 +132,8 @@ class Lifecycle {
   bool Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds);
   // The lease of a job with Job::is_cancelled has ended.
   void EndCancelled(QueueState* queue, JobNode* node);
-  // Its lease has expired, which counts as a failure, except after PushStep::kAwait.
-  void ExpireLease(QueueState* queue, JobNode* node);
-  // Its holder is closed: it is ready again, unless its client was lost once too often. After a
-  // report, it returns as undelivered.
-  void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
+  // Ends a lease that is due, or whose holder is closed.
+  void EndLease(QueueState* queue, JobNode* node);
   // Its ttl has ended: finished or buried, as the queue's options say. A record is deleted.
   void ExpireJob(QueueState* queue, JobNode* node);
   // It enters the queue's history, or is deleted if it keeps no record. A child, and a parent whose
@@ -170,6 +167,11 @@ class Lifecycle {
   const JobChanges& changes() const { return changes_; }
 
  private:
+  // Its lease has expired, which counts as a failure, except after PushStep::kAwait.
+  void ExpireLease(QueueState* queue, JobNode* node);
+  // Its holder is closed: it is ready again, unless its client was lost once too often. After a
+  // report, it returns as undelivered, unless it never arrives (lost_jobs.h).
+  void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
   // An unlinked job ends without a record. For outbox entries and finished jobs too.
   void Delete(QueueState* queue, JobNode* node, MemberEnd end);
   // A job that is not reserved has no lease and no holder.

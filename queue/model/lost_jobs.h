@@ -23,6 +23,10 @@
 // continue for a short time, and their expiry counts as a loss. Such a loss buries a job only from
 // the job's kAbandonedLossesMin-th loss on, so that a deployment buries none.
 //
+// A job that a worker reports as never received returns without a trace. But it may be what broke
+// the stream, for example at a proxy that limits messages. So after kMissedArrivalsMax undelivered
+// hand-outs, such a report counts as an expired lease.
+//
 // Pure.
 
 #ifndef HOLDFAST_QUEUE_MODEL_LOST_JOBS_H_
@@ -52,6 +56,13 @@ LogDuration DelayApart(const RetryPolicy& policy, const Job& job, uint64_t toget
 
 inline constexpr uint32_t kAbandonedLossesMin = 5;
 inline constexpr uint64_t kSparesMax = 10;
+inline constexpr uint64_t kMissedArrivalsMax = 8;
+
+// An undelivered hand-out uses a token, but counts no reserve. A recovery raises the tokens to
+// `floor`, and the count then starts again.
+inline bool NeverArrives(const Job& job, LeaseToken floor) {
+  return job.token.value() >= floor.value() + job.reserves + kMissedArrivalsMax;
+}
 
 // True if a job whose lease expired in company is not buried. REQUIRES: IsExhausted(policy, job).
 inline bool MayBeSpared(const RetryPolicy& policy, const Job& job) {

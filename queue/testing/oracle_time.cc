@@ -36,7 +36,10 @@ bool Oracle::ExpireTimed(Job* job) {
     Use("cancelled job loses its lease");
     return true;
   }
-  if (job->state == JobState::kReserved && HolderGone(job->holder)) {
+  const bool is_gone = job->state == JobState::kReserved && HolderGone(job->holder);
+  const bool never_arrives =
+      is_gone && job->holder.is_reportable() && job->token.value() >= job->reserves + 8;
+  if (is_gone && !never_arrives) {
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);
   } else if (job->state == JobState::kReserved && job->due <= now_ && awaited_.contains(job->id)) {
@@ -46,7 +49,7 @@ bool Oracle::ExpireTimed(Job* job) {
     Use("abandoned lease expires");
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);
-  } else if (job->state == JobState::kReserved && job->due <= now_) {
+  } else if (never_arrives || (job->state == JobState::kReserved && job->due <= now_)) {
     EndLease(*job, Machine::EndedLease::Why::kExpired);
     ++job->timeouts;
     ++QueueOf(*job)->total_timeouts;
