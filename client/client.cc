@@ -194,7 +194,11 @@ grpc::Status Client::SendOverlapped(const char* path, MonotonicTime begin, const
                                     grpc::ClientContext* context,
                                     const grpc::protobuf::MessageLite& request,
                                     grpc::protobuf::MessageLite* response) {
-  if (!nodes_.HasOtherThan(node)) return node.Call(path, context, request, response);
+  // A larger request may just be slow to send, and a copy would slow it further.
+  constexpr size_t kOverlappedBytesMax = size_t{1} << 20;
+  if (!nodes_.HasOtherThan(node) || request.ByteSizeLong() > kOverlappedBytesMax) {
+    return node.Call(path, context, request, response);
+  }
   return OverlappedCall(this, &latency_, path, begin).Run(node, context, request, response);
 }
 

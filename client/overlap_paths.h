@@ -1,6 +1,7 @@
 // The methods whose calls are overlapped with copies (overlapped_call.h), by their requests.
 //
-// Each has a request id. Touch has none, and a late copy could overwrite newer progress.
+// Each has a request id. Touch has none, and a late copy could overwrite newer progress. The server
+// ignores the id of a SettlePending that renews.
 
 #ifndef HOLDFAST_CLIENT_OVERLAP_PATHS_H_
 #define HOLDFAST_CLIENT_OVERLAP_PATHS_H_
@@ -14,9 +15,6 @@ inline const char* OverlapPathOf(const v1::EnqueueRequest&) {
 }
 inline const char* OverlapPathOf(const v1::EnqueuePendingRequest&) {
   return "/holdfast.v1.Holdfast/EnqueuePending";
-}
-inline const char* OverlapPathOf(const v1::SettlePendingRequest&) {
-  return "/holdfast.v1.Holdfast/SettlePending";
 }
 inline const char* OverlapPathOf(const v1::DeleteRequest&) {
   return "/holdfast.v1.Holdfast/Delete";

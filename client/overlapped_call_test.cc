@@ -157,6 +157,16 @@ TEST(OverlappedCall, ARejectionBesideAnOpenCopyLeavesTheOutcomeUnknown) {
   EXPECT_EQ(DetailsOf(client.Enqueue("q", "x").status()).reason, "OUTCOME_UNKNOWN");
 }
 
+TEST(OverlappedCall, ALargeRequestGetsNoCopy) {
+  const DecidingNode silent(HoldUntilCancelled);
+  const DecidingNode next(AcceptAtOnce);
+  Client::Options options = OptionsOfPair(silent, next);
+  options.timeout = absl::Seconds(2);
+  Client client(options);
+  EXPECT_FALSE(client.Enqueue("q", std::string(size_t{1} << 20, 'x')).ok());
+  EXPECT_TRUE(next.ids().empty());
+}
+
 TEST(OverlappedCall, ProgressGetsNoCopy) {
   const DecidingNode silent(HoldUntilCancelled);
   const DecidingNode next(AcceptAtOnce);

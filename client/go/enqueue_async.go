@@ -29,7 +29,8 @@ type asyncEnqueues struct {
 
 // EnqueueAsync is like [Client.Enqueue], but returns before the job is stored, so that one
 // goroutine can add jobs at full speed. It calls done once, with any error in [Enqueued.Err]. If
-// done is nil, an error is logged. Calls of done may run at the same time, and should be quick.
+// done is nil, an error is logged. Calls of done may run at the same time. They must not block, or
+// close the client.
 //
 // A queue gets the jobs in the order of these calls. With 10,000 jobs or 64 MiB on their way, it
 // waits for room, and ctx ends only this wait. [Client.Close] waits for the jobs.

@@ -68,6 +68,20 @@ func TestRejectionBesideAnOpenCopyHasAnUnknownOutcome(t *testing.T) {
 	is(t, err, holdfast.ErrOutcomeUnknown)
 }
 
+func TestSlowLargeEnqueueGetsNoCopy(t *testing.T) {
+	var calls atomic.Int32
+	f, _ := start(t).guarded(2, func(_ context.Context, method string) error {
+		if method == "Enqueue" {
+			calls.Add(1)
+			time.Sleep(time.Second)
+		}
+		return nil
+	})
+	_, err := f.hf.Enqueue(f.ctx, "q", make([]byte, 1<<20))
+	is(t, err, nil)
+	equal(t, calls.Load(), 1)
+}
+
 func TestSlowClusterGetsFewCopies(t *testing.T) {
 	var calls atomic.Int32
 	f, _ := start(t).guarded(3, func(_ context.Context, method string) error {

@@ -2,7 +2,7 @@ package holdfast
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +15,8 @@ const (
 	reportsMax        = 64 // In flight.
 	reportPatience    = 10 * time.Minute
 	reportPauseMax    = 5 * time.Second
+	reportAttemptMin  = time.Second
+	reportAttemptMax  = 30 * time.Second
 )
 
 // heldLeases has every lease that a worker has received and that may still be valid. When a stream
@@ -52,7 +54,7 @@ func (h *heldLeases) end(l *lease, outcome Outcome) {
 		return
 	}
 	h.leases[key] = nil
-	time.AfterFunc(min(2*l.job.LeaseDuration.AsDuration(), reportPatience), func() {
+	time.AfterFunc(2*l.job.LeaseDuration.AsDuration(), func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.leases, key)
@@ -75,7 +77,7 @@ func (h *heldLeases) list() ([]*pb.Lease, bool) {
 
 // report blocks until the cluster has the report, or cannot get it. The stream's reader must have
 // ended. Without a report, the jobs that never arrived wait for their leases.
-func (h *heldLeases) report(c *cluster, streamKey []byte, queues []string) {
+func (h *heldLeases) report(c *cluster, broken *node, streamKey []byte, queues []string) {
 	defer h.reports.Add(-1)
 	leases, fits := h.list()
 	if h.reports.Add(1) > reportsMax || !fits {
@@ -84,18 +86,40 @@ func (h *heldLeases) report(c *cluster, streamKey []byte, queues []string) {
 	ctx, cancel := context.WithTimeout(c.open, reportPatience)
 	defer cancel()
 	request := &pb.ReportLeasesRequest{StreamKey: streamKey, Queues: queues, Leases: leases}
-	for wait := pauseMin; ; wait = min(2*wait, reportPauseMax) {
-		err := c.invoke(ctx, &call{
-			method:  pb.Holdfast_ReportLeases_FullMethodName,
-			request: request, response: &pb.ReportLeasesResponse{},
-		})
-		failure, failed := errors.AsType[*Error](err)
-		if !failed {
+	// It bypasses c.invoke. A report for a stopped shard fails at every node for minutes, which must
+	// not move the client's other calls from node to node.
+	wait, limit := pauseMin, reportAttemptMin
+	for {
+		from := c.current.Load()
+		for _, n := range slices.Concat(c.nodes[from:], c.nodes[:from]) {
+			if n.address == broken.address && len(c.nodes) > 1 && wait == pauseMin {
+				continue
+			}
+			if sendReport(ctx, c, n, request, limit) {
+				return
+			}
+		}
+		if !sleep(ctx, jitter(wait)) {
 			return
 		}
-		c.log().Debug("holdfast: could not report the leases of a stream", "error", failure)
-		if !failure.transient || !sleep(ctx, jitter(wait)) {
-			return
-		}
+		wait, limit = min(2*wait, reportPauseMax), min(2*limit, reportAttemptMax)
 	}
+}
+
+// sendReport returns false if a repeat may help.
+func sendReport(
+	ctx context.Context, c *cluster, n *node, request *pb.ReportLeasesRequest, limit time.Duration,
+) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, failure := n.send(ctx, &call{
+		method:  pb.Holdfast_ReportLeases_FullMethodName,
+		request: request, response: &pb.ReportLeasesResponse{},
+	})
+	if failure == nil {
+		return true
+	}
+	c.log().Debug("holdfast: could not report the leases of a stream", "error", failure)
+	// The stream's key shows that the cluster has the level, so this node will learn it.
+	return !failure.transient && failure.Reason != "FEATURE_LEVEL_TOO_LOW"
 }

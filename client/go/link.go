@@ -71,7 +71,7 @@ func openLink(f *feed, n *node) (*link, error) {
 	go func() {
 		// After an orderly end, the node has given back what it did not send.
 		if key := first.Window.GetStreamKey(); l.read(first) != io.EOF && len(key) > 0 {
-			w.leases.report(f.cluster, key, subscribe.Queues)
+			w.leases.report(f.cluster, n, key, subscribe.Queues)
 		}
 	}()
 	return l, nil

@@ -10,18 +10,21 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
-// overlapAfter is how long a node in a fast cluster may be silent before another gets a copy.
-const overlapAfter = 500 * time.Millisecond
+const (
+	// overlapAfter is how long a node in a fast cluster may be silent before another gets a copy.
+	overlapAfter = 500 * time.Millisecond
+	// A larger request may just be slow to send, and a copy would slow it further.
+	overlapBytesMax = 1 << 20
+)
 
 // mayOverlap reports whether two copies of the call may be open at once. Its id makes them count as
 // one. A caller's own options could be written by both.
 func (c *call) mayOverlap() bool {
 	switch c.request.(type) {
-	case *pb.ReportLeasesRequest:
-		return len(c.options) == 0
 	case *pb.EnqueueRequest, *pb.DeleteRequest, *pb.ReleaseRequest, *pb.BuryRequest,
 		*pb.CompleteRequest, *pb.AddStepsRequest:
-		return c.request.(identified).GetRequestId() != "" && len(c.options) == 0 && c.prepare == nil
+		return c.request.(identified).GetRequestId() != "" && len(c.options) == 0 &&
+			c.prepare == nil && proto.Size(c.request) <= overlapBytesMax
 	}
 	return false
 }
@@ -32,10 +35,9 @@ func (c *cluster) sendWithCopy(ctx context.Context, n *node, first *call) *Error
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var second *call
-	copied := make(chan *Error, 1)
+	copied, kind := make(chan *Error, 1), first.response.(proto.Message).ProtoReflect().Type()
 	timer := time.AfterFunc(c.slowness.limit(overlapAfter), func() {
-		response := first.response.(proto.Message).ProtoReflect().New().Interface()
-		second = &call{method: first.method, request: first.request, response: response}
+		second = &call{method: first.method, request: first.request, response: kind.New().Interface()}
 		failure := c.sendElsewhere(ctx, n, second)
 		if failure == nil {
 			cancel()

@@ -4,6 +4,7 @@ import { ManageDefinition } from '../generated/holdfast/manage/v1/manage';
 import { PushDefinition } from '../generated/holdfast/push/v1/push';
 import { SchedulesDefinition } from '../generated/holdfast/schedule/v1/schedule';
 import { HoldfastDefinition } from '../generated/holdfast/v1/holdfast';
+import { type Codec, toBytes } from './messages';
 
 export const METHODS: typeof HoldfastDefinition.methods &
   typeof SchedulesDefinition.methods &
@@ -71,9 +72,18 @@ const OVERLAPPED: ReadonlySet<string> = new Set<UnaryMethod>([
   'addSteps',
 ]);
 
+/** A larger request may just be slow to send, and a copy would slow it further. */
+const OVERLAPPED_BYTES_MAX = 1 << 20;
+
 /** Whether a silent call gets a copy at another node. These have request ids. */
 export function mayOverlap(method: UnaryMethod): boolean {
   return OVERLAPPED.has(method);
+}
+
+/** It encodes the request again, so ask only when a copy is due. */
+export function isTooLargeToCopy(method: UnaryMethod, request: object): boolean {
+  const type = METHODS[method].requestType as unknown as Codec<object>;
+  return toBytes(type, request).length > OVERLAPPED_BYTES_MAX;
 }
 
 export function pathOf(method: keyof typeof METHODS): string {

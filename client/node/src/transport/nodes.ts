@@ -18,7 +18,7 @@ import {
   wasNotSent,
 } from '../model/errors';
 import { keyOf } from './hints';
-import { mayOverlap, takesRequestId, takesSlot } from './methods';
+import { isTooLargeToCopy, mayOverlap, takesRequestId, takesSlot } from './methods';
 import { Node, type RequestOf, type ResponseOf, type StopSignal, type UnaryMethod } from './node';
 import { type Attempts, overlap } from './overlap';
 import { Patience } from './patience';
@@ -236,7 +236,10 @@ export class Nodes implements Service {
     };
     const attempts: Attempts<ResponseOf<M>> = {
       send,
-      others: () => (this.closed || performance.now() >= deadline ? [] : this.inTurn()),
+      others: () =>
+        this.closed || performance.now() >= deadline || isTooLargeToCopy(method, identified)
+          ? []
+          : this.inTurn(),
       overtaken: (node, winner) => this.overtaken(node, winner),
       abandoned: () => (neverSent = false),
     };

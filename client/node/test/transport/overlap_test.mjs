@@ -48,6 +48,13 @@ test('a copy overtakes a silent enqueue, which is cancelled', LIMIT, async (t) =
   await until(() => silent.isCancelled);
 });
 
+test('a large enqueue gets no copy', LIMIT, async (t) => {
+  const reject = rejection(7, 'NOT_PERMITTED');
+  const late = (stream) => setTimeout(() => reject(stream.resume()), 1500);
+  const hf = await withFaults(t, 'Enqueue', [late]);
+  await assert.rejects(hf.enqueue('large', Buffer.alloc(1 << 20)), { outcomeKnown: true });
+});
+
 test('a job is added once if both copies are executed', LIMIT, async (t) => {
   const hf = await connect(t, () => false);
   const first = hf.service.current;

@@ -15,6 +15,7 @@ import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.GetClusterRequest;
 import io.holdfast.v1.KickRequest;
 import io.holdfast.v1.Lease;
+import io.holdfast.v1.PendingAction;
 import io.holdfast.v1.ReleaseRequest;
 import io.holdfast.v1.SettlePendingRequest;
 import java.time.Duration;
@@ -91,6 +92,8 @@ final class Requests {
   static boolean mayOverlap(Message request) {
     return OVERLAPPING.contains(request.getClass())
         && request.hasField(field(request, "request_id"))
+        && !(request instanceof SettlePendingRequest settle
+            && settle.getAction() == PendingAction.PENDING_ACTION_RENEW)
         && request.getSerializedSize() <= OVERLAPPING_BYTES_MAX;
   }
 
