@@ -52,7 +52,7 @@ _ARROWS = {
     "replication/transport": ["base/", "proto/", "replication/", "rpc/", "storage/"],
     # The test node dials as a real one does.
     "replication/transport/testing": ["base/", "proto/", "replication/", "rpc/", "server/net/"],
-    "rpc": ["base/", "proto/grpc/"],
+    "rpc": ["base/", "proto/grpc/", "proto/holdfast/basic/v1/basic_text.h"],
     "server/api": [*_CALLS, "queue/"],
     "server/auth": [*_CALLS, "queue/"],
     "server/cluster": [*_CALLS, "queue/tables/catalog.h", "queue/model/feature_level.h",

@@ -100,7 +100,8 @@ class BasicNode(FeatureNode):
 
     def jobs_left(self) -> int:
         counts = self.call("GetQueue", name="q")["counts"]
-        return sum(int(counts.get(state, 0)) for state in ("ready", "delayed", "reserved", "buried"))
+        states = ("ready", "delayed", "reserved", "buried")
+        return sum(int(counts.get(state, 0)) for state in states)
 
     def assert_gets_nothing(self, worker: Worker, job_id: str) -> None:
         """The job stays ready for several round trips, in which a free slot would have taken it."""

@@ -84,7 +84,8 @@ class Calls(unittest.TestCase):
             ("Delete", {}, "INVALID_ARGUMENT: lease: is required"),
             ("Delete", {"lease": job_id}, "INVALID_ARGUMENT: lease: did not come from Reserve"),
             ("Fail", {"lease": lease + " "}, "INVALID_ARGUMENT: lease"),
-            ("Fail", {"lease": lease, "permanent": True, "no_fault": True}, "INVALID_ARGUMENT: no_"),
+            ("Fail", {"lease": lease, "permanent": True, "no_fault": True},
+             "INVALID_ARGUMENT: no_"),
         ]:
             with self.subTest(expected):
                 self.assertRegex(node.refusal(name, **fields), f"^{expected}")
@@ -114,7 +115,8 @@ class Calls(unittest.TestCase):
         for _ in range(2):
             node.basic("Fail", lease=second.lease, delay_seconds=0)
         self.assertEqual(node.state(bad), "buried")
-        self.assertRegex(node.refusal("Delete", lease=second.lease), "^ABORTED: .* Fail has settled")
+        self.assertRegex(node.refusal("Delete", lease=second.lease),
+                         "^ABORTED: .* Fail has settled")
 
     def test_a_delete_in_a_finally_block_keeps_the_retry(self) -> None:
         node = self.node

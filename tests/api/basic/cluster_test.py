@@ -45,8 +45,8 @@ class SettlingElsewhere(unittest.TestCase):
         nodes[0].text("cluster set --replicas 3 --wait")
 
         def outsiders() -> list[BasicNode]:
-            return [node for node in nodes
-                    if not json.loads(node.request("GET", "/v1/Admin/ListReplicas")[1]).get("replicas")]
+            return [node for node in nodes if not json.loads(
+                node.request("GET", "/v1/Admin/ListReplicas")[1]).get("replicas")]
 
         (outsider,) = wait_until(outsiders)
         insider = next(node for node in nodes if node is not outsider)

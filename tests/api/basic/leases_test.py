@@ -34,7 +34,8 @@ class Leases(unittest.TestCase):
         worker = node.worker(max_run_seconds=2)
         # The lease is shorter than the run time, and then longer.
         for lease, ending in [("1s", "Delete"), ("3600s", "Fail")]:
-            job_id = node.call("Enqueue", queue="q", jobs=[{"lease": lease}])["results"][0]["job_id"]
+            [added] = node.call("Enqueue", queue="q", jobs=[{"lease": lease}])["results"]
+            job_id = added["job_id"]
             job = worker.take()
             node.await_state(job_id, "delayed")
             waiting = node.add()

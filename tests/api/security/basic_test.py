@@ -64,7 +64,8 @@ class BasicApi(InFolder):
         self.assertEqual(next(call)["jobs"][0]["id"], second)
 
     def test_open_calls_count_as_waiting_workers(self) -> None:
-        client = self.node.grpc(self.node.token("worker", "work:mail", limits={"waiting_workers": 1}))
+        token = self.node.token("worker", "work:mail", limits={"waiting_workers": 1})
+        client = self.node.grpc(token)
         call = reserve(client)
         self.assertEqual(client.code("JobQueue/Reserve", queues=["mail"]), "RESOURCE_EXHAUSTED")
         call.cancel()
