@@ -54,7 +54,7 @@ TEST_F(BadMessageTest, EveryMethodSaysThatItCannotParseARequest) {
       ++methods;
     }
   }
-  EXPECT_EQ(methods, 37);
+  EXPECT_EQ(methods, 38);
 }
 
 TEST_F(BadMessageTest, ACallNamesTheStringThatIsNotUtf8) {

@@ -50,7 +50,7 @@ TEST(WatchCodec, ValuesOutOfRangeAreRefused) {
   const WatchedQueue too_long = {.queue = std::string(kQueueNameBytesMax + 1, 'q')};
   EXPECT_FALSE(DecodeWatchReply(EncodeWatchReply({.offers = {too_long}})).ok());
   EXPECT_FALSE(DecodeWatchReply(absl::HexStringToBytes("180200")).ok());
-  EXPECT_FALSE(DecodeLeaseNotice(absl::HexStringToBytes("1a0708011502090406")).ok());
+  EXPECT_FALSE(DecodeLeaseNotice(absl::HexStringToBytes("1a0708011502090408")).ok());
   const LeaseNotice never = {.node = NodeId(7), .lost_incarnation = kNeverLost};
   EXPECT_FALSE(DecodeLeaseNotice(EncodeLeaseNotice(never)).ok());
 }
