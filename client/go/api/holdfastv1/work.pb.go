@@ -367,8 +367,8 @@ type Subscribe struct {
 	// True: the worker can replay every StepKind, so it also gets jobs with Job.needs_waits. See
 	// Job.allows_waits and Job.steps_offset. Default: false.
 	KnowsWaits bool `protobuf:"varint,8,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
-	// True: the worker calls ReportLeases if this stream breaks, so it asks for WorkWindow.stream_key.
-	// Default: false.
+	// True: the worker calls ReportLeases if this stream breaks, so it asks for
+	// WorkWindow.stream_key. Default: false.
 	ReportsLeases bool `protobuf:"varint,9,opt,name=reports_leases,json=reportsLeases,proto3" json:"reports_leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
