@@ -10,6 +10,7 @@ filegroup(
 holdfast_proto_library(
     name = "basic",
     srcs = ["basic.proto"],
+    grpc = True,
     root = "proto",
     unit = "proto",
 )
