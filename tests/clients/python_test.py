@@ -97,8 +97,8 @@ def check_stubs(python, folder):
 
 
 def check_first_program(holdfast, python, folder):
-    """Runs the README's program, outside the checkout."""
-    code = pages.fenced((ROOT / "README.md").read_text(encoding="utf-8"), "python")[0]
+    """Runs the README's program for the library, outside the checkout."""
+    code = pages.fenced((ROOT / "README.md").read_text(encoding="utf-8"), "python")[-1]
     with Cluster(holdfast, nodes=1) as cluster:
         (folder / "mail.py").write_text(code.replace("127.0.0.1:7400", cluster.endpoints))
         environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
