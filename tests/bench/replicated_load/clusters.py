@@ -186,7 +186,7 @@ class Kafka(Cluster):
     """The load program waits until all replicas are in sync."""
 
     server = client = "kafka"
-    warm_up_s = 40  # The JVMs must compile first.
+    warm_up_s = 120  # The JVMs must compile first.
     # As in kafka-server-start.sh.
     _JVM = ("-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
             "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
