@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "client/duration.h"
@@ -221,8 +220,6 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
 
 void Worker::ReportLeases(const Link& link, const absl::Status& status) {
   if (status.ok() || link.key.empty()) return;
-  // A job above message_bytes_max would return at once, and break every further stream too.
-  if (!IsForeign(status) && absl::StrContains(status.message(), "larger than max")) return;
   std::vector<LeaseKey> leases = settlements_.OpenLeases();
   leases.insert(leases.end(), link.rejected.begin(), link.rejected.end());
   for (const auto* jobs : {&running_, &unstarted_}) {

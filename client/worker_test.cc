@@ -306,26 +306,6 @@ TEST(Worker, ReportsEveryLeaseOfABrokenStreamThatMayBeValid) {
   }
 }
 
-TEST(Worker, LetsTheLeaseOfAJobThatIsTooLargeForItExpire) {
-  std::atomic<int> streams = 0;
-  ScriptedNode node([&](Stream* stream) {
-    GiveKey(stream, "key");
-    v1::WorkRequest credits;
-    stream->Read(&credits);
-    v1::WorkResponse response = Push(1);
-    const bool is_first = ++streams == 1;
-    if (is_first) response.mutable_jobs(0)->set_body(std::string(5000, 'x'));
-    stream->Write(response);
-    if (!is_first) stream->Write(Done(NextVerdict(stream)));
-    return ReadToTheEnd(stream);
-  });
-  Client client({.endpoint = node.address(), .message_bytes_max = 4096});
-  Worker worker(&client, {.queues = {"q"}, .jobs_max = 1},
-                [](const WorkItem&) { return Verdict::Done(); });
-  EXPECT_TRUE(worker.Run().ok());
-  EXPECT_EQ(streams, 2);
-}
-
 // Its connection still works, so no keepalive would ever end the stream.
 TEST(Worker, LeavesANodeThatIgnoresProbesAndReportsAtTheNext) {
   std::atomic<Worker*> running = nullptr;
