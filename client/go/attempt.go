@@ -9,26 +9,26 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/inspect"
+	"holdfast.example/holdfast/internal/lazy"
 	"holdfast.example/holdfast/internal/warnings"
 )
 
 // attempt takes one job from its arrival to its settlement, on one goroutine at a time.
 type attempt struct {
-	w      *Worker
-	job    *RawJob
-	lease  *lease
-	ctx    context.Context // Ends when the lease is lost, or the worker cancels its handlers.
-	cancel context.CancelCauseFunc
-	slots  *slots
-	place  *place // Nil for a job without a group.
-	tail   logTail
-	flow   workflow
+	w     *Worker
+	job   *RawJob
+	lease *lease
+	ctx   *lazy.Context // Ends when the lease is lost, or the worker cancels its handlers.
+	slots *slots
+	place *place // Nil for a job without a group.
+	tail  logTail
+	flow  workflow
 }
 
 // newAttempt starts to renew the job's lease. The caller must end the attempt with finish.
 func newAttempt(w *Worker, message *pb.Job) *attempt {
-	a := &attempt{w: w, slots: w.pools.of(message.Queue)}
-	a.ctx, a.cancel = context.WithCancelCause(w.working)
+	a := &attempt{w: w, ctx: &lazy.Context{}, slots: w.pools.of(message.Queue)}
+	a.ctx.Init(w.working)
 	a.lease = keepLease(w.settler, message, a.interrupt)
 	a.job = newRawJob(a)
 	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
@@ -69,7 +69,7 @@ func (a *attempt) requestSlot() {
 func (a *attempt) mayStart() bool { return a.ctx.Err() == nil && a.w.taking.Err() == nil }
 
 func (a *attempt) interrupt(cause error) {
-	if a.cancel(cause); a.slots.withdraw(a) {
+	if a.ctx.Cancel(cause); a.slots.withdraw(a) {
 		go a.forgo()
 	}
 }
@@ -246,7 +246,7 @@ func (a *attempt) complete(verdict Verdict, output output, check *pb.CompleteReq
 // finish reports the verdict that has taken effect, and then passes its outcome to count.
 func (a *attempt) finish(verdict Verdict, count func(Outcome)) {
 	defer count(verdict.outcome)
-	defer a.cancel(nil)
+	defer a.ctx.Release()
 	a.lease.end()
 	a.w.leases.end(a.lease, verdict.outcome)
 	if verdict.outcome == Done && a.lease.job.StepCount > 0 {

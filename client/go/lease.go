@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/lazy"
 )
 
 const (
@@ -32,9 +33,13 @@ type lease struct {
 	cancelRequested atomic.Bool // The job is cancelled, but stays until its lease ends.
 	releaseOnce     sync.Once
 
+	// Most leases end before this alarm rings, and so never need their own timer.
+	young        lazy.Alarm
+	firstRenewal time.Time
+
 	mu        sync.Mutex
-	timer     *time.Timer
-	expiry    time.Time // By this machine's clock.
+	timer     *time.Timer // Nil while the lease is young.
+	expiry    time.Time   // By this machine's clock.
 	ended     bool
 	progress  *pb.JobProgress // The latest report, until it is sent.
 	reporting bool
@@ -43,10 +48,19 @@ type lease struct {
 
 func keepLease(s *settler, job *pb.Job, cancel context.CancelCauseFunc) *lease {
 	l := &lease{job: job, settler: s, cancel: cancel}
-	left := job.LeaseRemaining.AsDuration()
-	l.renewAfter(s.cluster.slowness.renewalWait(left), time.Now().Add(left))
+	now, left := time.Now(), job.LeaseRemaining.AsDuration()
+	wait := s.cluster.slowness.renewalWait(left)
+	l.firstRenewal, l.expiry = now.Add(wait), now.Add(left)
+	if wait > s.youngLeases.Period {
+		s.youngLeases.Start(&l.young, l)
+	} else {
+		l.Ring()
+	}
 	return l
 }
+
+// Ring starts the timer of the first renewal. Nothing has changed the expiry until then.
+func (l *lease) Ring() { l.renewAfter(time.Until(l.firstRenewal), l.expiry) }
 
 func (l *lease) renewAfter(wait time.Duration, expiry time.Time) {
 	l.mu.Lock()
@@ -128,7 +142,9 @@ func (l *lease) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ended = true
-	l.timer.Stop()
+	if l.settler.youngLeases.Stop(&l.young); l.timer != nil {
+		l.timer.Stop()
+	}
 	if l.stopLog != nil {
 		l.stopLog()
 	}

@@ -23,8 +23,7 @@ func (c *call) mayOverlap() bool {
 	switch c.request.(type) {
 	case *pb.EnqueueRequest, *pb.DeleteRequest, *pb.ReleaseRequest, *pb.BuryRequest,
 		*pb.CompleteRequest, *pb.AddStepsRequest:
-		return c.request.(identified).GetRequestId() != "" && len(c.options) == 0 &&
-			c.prepare == nil && proto.Size(c.request) <= overlapBytesMax
+		return c.request.(identified).GetRequestId() != "" && len(c.options) == 0 && c.prepare == nil
 	}
 	return false
 }
@@ -38,7 +37,10 @@ func (c *cluster) sendWithCopy(ctx context.Context, n *node, first *call) *Error
 	copied, kind := make(chan *Error, 1), first.response.(proto.Message).ProtoReflect().Type()
 	timer := time.AfterFunc(c.slowness.limit(overlapAfter), func() {
 		second = &call{method: first.method, request: first.request, response: kind.New().Interface()}
-		failure := c.sendElsewhere(ctx, n, second)
+		failure := &Error{Message: "the request is too large for a copy"}
+		if proto.Size(first.request) <= overlapBytesMax {
+			failure = c.sendElsewhere(ctx, n, second)
+		}
 		if failure == nil {
 			cancel()
 		}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/lazy"
 	"holdfast.example/holdfast/internal/share"
 )
 
@@ -31,6 +32,8 @@ type settler struct {
 	deletes share.Calls[doneJob, leaseAnswer]
 	touches share.Calls[*pb.Job, leaseAnswer]
 	logTurn chan struct{} // Full during a logPause.
+
+	youngLeases lazy.Timer
 }
 
 type doneJob struct {
@@ -50,6 +53,7 @@ type leaseResponse interface{ GetResults() []*pb.LeaseResult }
 func newSettler(c *cluster, worker string) *settler {
 	s := &settler{cluster: c, worker: worker, logTurn: make(chan struct{}, 1)}
 	s.deletes.Send = s.sendDeletes
+	s.youngLeases.Period = watchAfter
 	s.touches.Send = func(ctx context.Context, _ string, jobs []*pb.Job) []leaseAnswer {
 		return s.sendTouch(ctx, &pb.TouchRequest{}, jobs...)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast.example/holdfast/internal/lazy"
 	"holdfast.example/holdfast/internal/warnings"
 )
 
@@ -21,52 +22,66 @@ type task interface {
 	warn(message string, args ...any)
 }
 
+// A supervision follows one call of a handler.
+type supervision struct {
+	place   handlerPlace
+	task    task
+	timeout time.Duration
+	then    func(Verdict)
+	limited lazy.Context
+	watch   lazy.Alarm
+	ended   chan error // Gets the error of a handler that is watched.
+}
+
 // supervise runs a handler on this goroutine, which may therefore hang or end. It calls then once:
 // here, or on the goroutine that watches a slow handler.
 func (w *Worker) supervise(ctx context.Context, queue string, t task, then func(Verdict)) {
-	timeout := cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout)
-	place := handlerPlace{w: w, queue: queue}
-	if a, isSingle := t.(*attempt); isSingle {
-		place.flow = &a.flow
+	s := &supervision{
+		place: handlerPlace{w: w, queue: queue}, task: t, then: then, ended: make(chan error, 1),
+		timeout: cmp.Or(w.options.QueueTimeouts[queue], w.options.Timeout),
 	}
-	ctx = context.WithValue(ctx, handlerPlace{}, place)
-	limited, cancel := context.WithTimeoutCause(ctx, timeout, ErrJobTimeout)
-	ended := make(chan error, 1)
-	watch := time.AfterFunc(min(watchAfter, w.options.Grace), func() {
-		var err error
-		select {
-		case err = <-ended:
-		case <-limited.Done():
-			err = w.awaitCancelled(t, context.Cause(limited), ended)
-		}
-		verdict := w.judge(limited, queue, timeout, err)
-		cancel()
-		then(verdict)
-	})
+	if a, isSingle := t.(*attempt); isSingle {
+		s.place.flow = &a.flow
+	}
+	s.limited.InitWithTimeout(ctx, s.timeout, ErrJobTimeout)
+	w.watches.Start(&s.watch, s)
 	err := errGoexit
 	defer func() {
-		if !watch.Stop() {
-			ended <- err
+		if !w.watches.Stop(&s.watch) {
+			s.ended <- err
 			return
 		}
-		verdict := w.judge(limited, queue, timeout, err)
+		verdict := s.judge(err)
 		err = nil // It may hold much memory.
-		cancel()
 		then(verdict)
 	}()
-	err = t.run(limited)
+	err = t.run(context.WithValue(&s.limited, handlerPlace{}, &s.place))
 }
 
-// judge returns the verdict for a handler that has ended with err.
-func (w *Worker) judge(
-	limited context.Context, queue string, timeout time.Duration, err error,
-) Verdict {
+// Ring starts to watch a handler that is still running.
+func (s *supervision) Ring() {
+	go func() {
+		var err error
+		select {
+		case err = <-s.ended:
+		case <-s.limited.Done():
+			err = s.place.w.awaitCancelled(s.task, context.Cause(&s.limited), s.ended)
+		}
+		s.then(s.judge(err))
+	}()
+}
+
+// judge returns the verdict for a handler that has ended with err, and ends its context.
+func (s *supervision) judge(err error) Verdict {
+	limited, timeout := &s.limited, s.timeout
+	defer limited.Release()
 	switch verdict := verdictOf(err); {
 	case limited.Err() == nil:
 		return verdict
 	case verdict.isExplicit():
 		if verdict.outcome == Snoozed && errors.Is(context.Cause(limited), ErrJobTimeout) {
-			w.client.warn(queue, newWarning(warnings.SnoozeAfterTimeout, "The timeout is %v.", timeout))
+			s.place.w.client.warn(s.place.queue,
+				newWarning(warnings.SnoozeAfterTimeout, "The timeout is %v.", timeout))
 		}
 		return verdict
 	case errors.Is(context.Cause(limited), ErrJobTimeout):

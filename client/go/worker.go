@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"holdfast.example/holdfast/internal/lazy"
 )
 
 const (
@@ -51,7 +53,8 @@ type Worker struct {
 	settler    *settler
 	rows       rowCache
 	leases     heldLeases
-	nodes      sync.Map // From each connected *feed to the address of its node.
+	watches    lazy.Timer // Of the running handlers.
+	nodes      sync.Map   // From each connected *feed to the address of its node.
 
 	// Run sets these.
 	taking  context.Context // Ends when the worker starts no more jobs.
@@ -82,6 +85,7 @@ func NewWorker(c *Client, options *WorkerOptions) *Worker {
 	}
 	w.queues = &queueCache{w: w, entries: map[string]queueEntry{}}
 	w.blocked = newBlockedQueues(w)
+	w.watches.Period = min(watchAfter, o.Grace)
 	return w
 }
 

@@ -77,7 +77,10 @@ type handlerPlace struct {
 // noteEnqueue remembers that a handler adds jobs which its replay would add again. A dedup key
 // without its own window may end before the replay.
 func noteEnqueue(ctx context.Context, queue string, specs ...*pb.JobSpec) {
-	place, _ := ctx.Value(handlerPlace{}).(handlerPlace)
+	place, inHandler := ctx.Value(handlerPlace{}).(*handlerPlace)
+	if !inHandler {
+		return
+	}
 	w := place.flow
 	repeats := func(spec *pb.JobSpec) bool { return spec.DedupKey == "" || spec.DedupWindow == nil }
 	if w == nil || ctx.Value(insideStep{w}) != nil || !slices.ContainsFunc(specs, repeats) {
@@ -92,8 +95,11 @@ func noteEnqueue(ctx context.Context, queue string, specs ...*pb.JobSpec) {
 
 // warnOfOwnWorker warns if ctx is that of a handler whose slots the awaited queue shares.
 func (c *Client) warnOfOwnWorker(ctx context.Context, awaited string) {
-	place, inHandler := ctx.Value(handlerPlace{}).(handlerPlace)
-	if w := place.w; inHandler && w.client == c && w.handles(awaited) &&
+	place, inHandler := ctx.Value(handlerPlace{}).(*handlerPlace)
+	if !inHandler {
+		return
+	}
+	if w := place.w; w.client == c && w.handles(awaited) &&
 		w.pools.of(awaited) == w.pools.of(place.queue) {
 		c.warn(awaited, newWarning(warnings.WaitForOwnWorker,
 			"The handler of %s waits for this queue.", place.queue))
