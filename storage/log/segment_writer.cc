@@ -14,8 +14,9 @@ namespace {
 constexpr uint64_t kZerosAheadBytes = 1 << 20;
 // Linux caches a large write as one large page, and each later sync then walks all its blocks.
 constexpr char kZeros[16 << 10] = {};
-// Below this size a batch is quick to write and its sync is what costs.
-constexpr uint64_t kSmallWriteBytes = 256 << 10;
+// With larger writes on average, the zeros would double the traffic to speed up only a few syncs.
+constexpr uint64_t kSmallWriteBytes = 32 << 10;
+constexpr uint64_t kWritesInMean = 8;
 
 }  // namespace
 
@@ -138,9 +139,10 @@ absl::Status SegmentWriter::Flush() {
 // The first write to a preallocated block changes the file's metadata, which makes a sync twice as
 // slow. So a run of small writes is led by a long stretch of zeros, under the same sync.
 absl::Status SegmentWriter::ExtendZeros(uint64_t written_bytes) {
+  mean_write_bytes_ = (mean_write_bytes_ * (kWritesInMean - 1) + written_bytes) / kWritesInMean;
   if (written_ <= overwritten_) return absl::OkStatus();
   overwritten_ = written_;
-  if (written_bytes >= kSmallWriteBytes) return absl::OkStatus();
+  if (mean_write_bytes_ >= kSmallWriteBytes) return absl::OkStatus();
   const uint64_t end = std::min(written_ + kZerosAheadBytes, capacity_);
   while (overwritten_ < end) {
     // The first piece is short, so that the others are aligned and no page is written twice.

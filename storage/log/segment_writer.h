@@ -89,6 +89,7 @@ class SegmentWriter {
   uint64_t sealed_ = 0;  // end of the last seal; == end_ if nothing came after it
   uint64_t kept_ = 0;    // what counts ends here
   bool sync_failed_ = false;
+  uint64_t mean_write_bytes_ = 0;  // a moving average
   std::string tail_;  // what is in the file from synced_ on, up to kTailBytesMax of it
 
   std::unique_ptr<char[]> scratch_;
