@@ -381,6 +381,15 @@ enum class Mutant : uint16_t {
   kReportTakesBackReceived,  // a job that its worker has goes to another worker
   kReportLeavesHolderOpen,   // the lost jobs wait for their leases, and more can follow
   kReportCountsAttempt,      // a job that never arrived keeps its attempt
+  // --- the keys and messages of workflows
+  kBuriedWorkflowLosesKey,  // the next message starts a second workflow
+  kKickLeavesKeyParked,     // a kicked workflow does not take its free key back
+  kSuccessorNotStarted,     // a job drops messages that were sent with or_enqueue
+  kSuccessorNeedsRoom,      // it does so if its queue is full
+  kSuccessorForgetsIds,     // a repeated message is received by a job and by its successor
+  kSuccessorsNeverEnd,      // a message that is never received starts job after job
+  kRestartDropsNamedRow,    // a restart loses a message that its worker has named
+  kCleanupOvertakesStep,    // a cancel starts the cleanup while the job's own handler runs
   kCount,
 };
 

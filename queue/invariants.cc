@@ -146,9 +146,12 @@ void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const bool has_entry =
       queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
   CHECK_EQ(HoldsKey(job), has_entry);
-  const bool keeps_key = job.travel == Travel::kEnding
-                             ? IsChild(job) || KeepsKeyForCleanup(job)
-                             : IsBuried(job) && (IsChild(job) || IsNamedByKey(job));
+  const bool keeps_key =
+      job.travel == Travel::kEnding
+          ? IsChild(job) || KeepsKeyForCleanup(job)
+          : IsBuried(job) &&
+                (IsChild(job) || IsNamedByKey(job) ||
+                 (level >= kLevelOfKeptKeys && IsBuriedWithKey(job) && IsInWorkflow(job)));
   if (job.state == JobState::kBuried && !keeps_key) CHECK(!HoldsKey(job));
   if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }

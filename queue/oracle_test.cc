@@ -65,6 +65,7 @@ constexpr const char* kRareRules[] = {
     "letter waits",
     "letter waits in line",
     "message is stored",
+    "successor gets messages",
     "message starts its job",
     "outbox entry is discarded",
     "outbox entry names its predecessor",

@@ -30,6 +30,16 @@ inline constexpr WarningKind kWarnCleanupPending = {
     "An aborted workflow with this dedup key has not added its on_abort job yet, so "
     "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
     "or let the cleanup undo only its own job's work."};
+inline constexpr WarningKind kWarnBuriedKeyTaken = {
+    "buried_key_taken", "0.5.0", true, true,
+    "A buried workflow had this dedup key. The new job takes it, and gets all further"
+    " messages for that key. To continue the buried workflow instead, cancel the new "
+    "job, and then kick the old one."};
+inline constexpr WarningKind kWarnKickedWithoutKey = {
+    "kicked_without_key", "0.5.0", true, true,
+    "A newer job has this workflow's dedup key. Both jobs will run, and messages for "
+    "that key reach only the newer one. Cancel one of them. If you cancel the newer "
+    "job before the kick, the old one gets its key back."};
 inline constexpr WarningKind kWarnDedupWindowEnded = {
     "dedup_window_ended", "0.4.0", true, true,
     "An earlier job with this dedup key still waits, but its window has ended, so "
@@ -308,9 +318,8 @@ inline constexpr WarningKind kWarnStepErrorClassUnknown = {
     "level of a module."};
 inline constexpr WarningKind kWarnStepErrorNotRebuilt = {
     "step_error_not_rebuilt", "0.4.0", false, false,
-    "A replay could not fully rebuild a step's error, and the handler took another "
-    "path. That step now runs again in each replay until it succeeds. Catch the error"
-    " inside the step, and return a value that describes it."};
+    "A step's error is not stored, so that step runs again in each replay until it "
+    "succeeds. Catch the error inside the step, and return a value that describes it."};
 inline constexpr WarningKind kWarnBranchOutOfStep = {
     "branch_out_of_step", "0.4.0", false, false,
     "A goroutine or thread of a workflow went on after the suspension, or still "
@@ -356,14 +365,39 @@ inline constexpr WarningKind kWarnReceiveStillWaiting = {
     "receive_still_waiting", "0.4.0", false, false,
     "An earlier receive is still waiting, and will take the next message even if it "
     "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."};
+inline constexpr WarningKind kWarnSendOutsideStep = {
+    "send_outside_step", "0.5.0", false, false,
+    "The handler sends a message outside a step and then waits, so each replay sends "
+    "it again. Send the message in a step, or give it a message id."};
+inline constexpr WarningKind kWarnReplayLeftPath = {
+    "replay_left_path", "0.5.0", false, false,
+    "A replay has passed over a finished step or call, and has run another in its "
+    "place. Both have taken effect. Read flags, clocks and databases inside a step. "
+    "If a deployment has replaced the step, put the change under patched."};
+inline constexpr WarningKind kWarnPatchSkipped = {
+    "patch_skipped", "0.5.0", false, false,
+    "The job has entered a patch that this code does not reach, so it waits for "
+    "another worker. After an hour, it is buried. Finish the deployment. Put a new "
+    "step that precedes a patch under a patch too."};
+inline constexpr WarningKind kWarnStepsNearLimit = {
+    "steps_near_limit", "0.5.0", true, false,
+    "A workflow that receives messages has used half of the room for its steps. At "
+    "three quarters, its senders get TOO_MANY_MESSAGES. Restart the job after each "
+    "round."};
+inline constexpr WarningKind kWarnRuntimeProbeFailed = {
+    "runtime_probe_failed", "0.5.0", false, false,
+    "The library cannot inspect this version of its runtime or framework. In case of "
+    "doubt, it keeps the work and repeats no step whose failure may have been "
+    "handled. Upgrade the library, and report the versions if the warning stays."};
 inline constexpr WarningKind kWarnMessagesUnread = {
-    "messages_unread", "0.4.0", false, false,
+    "messages_unread", "0.4.0", true, false,
     "A handler has returned with unread messages, which are dropped with its job. If "
-    "every message counts, restart the job instead of returning."};
+    "every message counts, send it with or_enqueue, and let the handler receive its "
+    "name."};
 inline constexpr WarningKind kWarnOnAbortReplaced = {
     "on_abort_replaced", "0.4.0", false, false,
-    "A job has only one cleanup, so the earlier one will not run. Let the last "
-    "cleanup undo everything, or give each part to a child with its own cleanup."};
+    "A job has only one cleanup, so the earlier one will not run. Let each new "
+    "cleanup also undo the work of the earlier ones."};
 inline constexpr WarningKind kWarnSuspensionSkipsFinally = {
     "suspension_skips_finally", "0.4.0", false, false,
     "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
@@ -425,6 +459,8 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnJobWithoutGroup,
     &kWarnDelayedJobOvertaken,
     &kWarnCleanupPending,
+    &kWarnBuriedKeyTaken,
+    &kWarnKickedWithoutKey,
     &kWarnDedupWindowEnded,
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
@@ -495,6 +531,11 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnEnqueueOutsideStep,
     &kWarnCallRepeated,
     &kWarnReceiveStillWaiting,
+    &kWarnSendOutsideStep,
+    &kWarnReplayLeftPath,
+    &kWarnPatchSkipped,
+    &kWarnStepsNearLimit,
+    &kWarnRuntimeProbeFailed,
     &kWarnMessagesUnread,
     &kWarnOnAbortReplaced,
     &kWarnSuspensionSkipsFinally,

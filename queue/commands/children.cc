@@ -303,7 +303,14 @@ Outcome Suspend(const CompleteCommand& command, QueueState* queue, JobNode* node
     job.delay = command.delay.value_or(LogDuration());
     lifecycle.MakeReadyAt(queue, node, machine->now() + (all == 0 ? job.delay : kSuspensionSpan));
   }
-  return SendChildren(command, dropped, job, machine);
+  // Only a job that lives on messages has this count, and only that can fill up in silence.
+  const bool is_filling =
+      command.unread.has_value() && !IsRestart(command) &&
+      machine->globals.level() >= kLevelOfSuccessors &&
+      (job.kin.steps >= kStepRowsMax / 2 || job.kin.step_bytes >= kStepBytesMax / 2);
+  Outcome outcome = SendChildren(command, dropped, job, machine);
+  if (is_filling) outcome.warnings.push_back({WarningCause::kStepsNearLimit, queue->record.name});
+  return outcome;
 }
 
 ItemOutcome DeliverToWorkflow(const Arrival& arrival, MachineParts* machine) {

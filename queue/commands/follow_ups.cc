@@ -129,6 +129,46 @@ Outcome CompleteHeld(const CompleteCommand& command, const QueueRecord& queue, c
   return outcome;
 }
 
+// For the modes that end a lease without a suspension. `room`: the result of CheckFollowUps.
+Outcome EndRun(const CompleteCommand& command, OutcomeCode room, QueueState* queue, JobNode* node,
+               MachineParts* machine) {
+  const std::string_view source = queue->record.name;
+  BatchNode* const batch =
+      IsAwaitedByBatch(node->job) ? machine->tables.FindBatchOf(node->job) : nullptr;
+  if (command.successor.has_value() && command.successor->job.queue != source) {
+    return Refused(OutcomeCode::kInvalidArgument);
+  }
+  for (const AddressedJob& job : command.follow_ups) {
+    if (job.joins_batch && batch != nullptr && job.queue != source) {
+      return Refused(OutcomeCode::kInvalidArgument);
+    }
+  }
+  if (room != OutcomeCode::kOk && machine->globals.level() >= kLevelOfDraining &&
+      !MutantIs(Mutant::kOwnFollowUpsWait)) {
+    room = CheckFollowUps(command.follow_ups, *machine, source);
+  }
+  if (room != OutcomeCode::kOk) {
+    return MutantIs(Mutant::kCompleteIgnoresFullOutbox) ? EndHeldLease(command, machine)
+                                                        : Refused(room);
+  }
+  if (!command.steps.empty()) {
+    Outcome added = AddSteps(command, queue, node, machine);
+    if (added.code != OutcomeCode::kOk) return added;
+  }
+  const std::optional<SuccessorJob>& successor = command.successor;
+  if (successor.has_value()) UncountMovedMessages(*successor, queue, node, machine);
+  const bool drops_messages = command.mode == CompleteMode::kDelete && command.unread.has_value() &&
+                              node->job.flow.unread_messages != 0 &&
+                              machine->globals.level() >= kLevelOfSuccessors;
+  Outcome outcome = CompleteHeld(command, queue->record, node->job, batch, machine);
+  if (successor.has_value()) {
+    outcome.items.push_back(StartSuccessor(*successor, command.held.job, queue, machine));
+  }
+  if (drops_messages)
+    outcome.warnings.push_back({WarningCause::kMessagesUnread, std::string(source)});
+  return outcome;
+}
+
 }  // namespace
 
 OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine,
@@ -148,7 +188,8 @@ Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   OutcomeCode room = suspends || continues ? CheckChildren(command, *machine)
                                            : CheckFollowUps(command.follow_ups, *machine);
   if (room == OutcomeCode::kInvalidArgument || !command.failure.fits() || !command.result.fits() ||
-      !AreValidSteps(command) || command.worker.size() > kWorkerNameBytesMax ||
+      !AreValidSteps(command) || !IsValidSuccessor(command) ||
+      command.worker.size() > kWorkerNameBytesMax ||
       command.delay.value_or(LogDuration()) < LogDuration()) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
@@ -167,27 +208,7 @@ Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   if (suspends) {
     return room == OutcomeCode::kOk ? Suspend(command, queue, node, machine) : Refused(room);
   }
-  const std::string_view source = queue->record.name;
-  BatchNode* const batch =
-      IsAwaitedByBatch(node->job) ? machine->tables.FindBatchOf(node->job) : nullptr;
-  for (const AddressedJob& job : command.follow_ups) {
-    if (job.joins_batch && batch != nullptr && job.queue != source) {
-      return Refused(OutcomeCode::kInvalidArgument);
-    }
-  }
-  if (room != OutcomeCode::kOk && machine->globals.level() >= kLevelOfDraining &&
-      !MutantIs(Mutant::kOwnFollowUpsWait)) {
-    room = CheckFollowUps(command.follow_ups, *machine, source);
-  }
-  if (room != OutcomeCode::kOk) {
-    return MutantIs(Mutant::kCompleteIgnoresFullOutbox) ? EndHeldLease(command, machine)
-                                                        : Refused(room);
-  }
-  if (!command.steps.empty()) {
-    Outcome added = AddSteps(command, queue, node, machine);
-    if (added.code != OutcomeCode::kOk) return added;
-  }
-  return CompleteHeld(command, queue->record, node->job, batch, machine);
+  return EndRun(command, room, queue, node, machine);
 }
 
 Outcome Execute(const FinishBatchCommand& command, MachineParts* machine) {

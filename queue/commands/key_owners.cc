@@ -9,6 +9,7 @@
 #include "absl/container/inlined_vector.h"
 #include "base/check.h"
 #include "base/mutant.h"
+#include "queue/commands/buried_keys.h"
 #include "queue/commands/commands.h"
 #include "queue/model/naming_keys.h"
 #include "queue/model/retiming.h"
@@ -89,7 +90,8 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
   const bool may_outlast =
       MutantIs(Mutant::kKeyKeptAfterDelete) || MutantIs(Mutant::kKeyKeptAfterPurge);
   if (IsUniqueEntry(entry) && (node == nullptr ? !may_outlast : !HoldsKey(node->job))) return {};
-  if (node != nullptr && (HoldsKeyInReserve(node->job) || AwaitsCleanupWithKey(node->job))) {
+  if (node != nullptr && (HoldsKeyInReserve(node->job) || AwaitsCleanupWithKey(node->job) ||
+                          IsBuriedWithKey(node->job))) {
     return {.yields = node};
   }
   return {.id = entry.job,
@@ -283,6 +285,10 @@ ItemOutcome RepeatOf(QueueState* queue, const JobSpec& spec, const KeyOwner& own
 }
 
 void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachineParts* machine) {
+  if (IsBuriedWithKey(node->job) &&
+      (!KeepsKeyForCleanup(node->job) || StaysBuried(node->job, queue->record.options))) {
+    return ParkKey(queue, node, machine);
+  }
   if (IsNamedByKey(node->job) && !MutantIs(Mutant::kEarlierJobLosesName)) {
     const AliasedJobs earlier = JobsWithAlias(*queue, spec.dedup_key, *machine);
     if (earlier.size() == kAliasesMax)

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "queue/commands/buried_keys.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/ended_parents.h"
 #include "queue/commands/waits.h"
@@ -118,7 +119,12 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   machine->tables.PrefetchFirst(set, std::min<uint64_t>({command.bound, kKickMax, set.total()}));
   const KickPlan plan = PlanKick(command, set, *machine);
   CHECK(plan.is_complete);
-  for (JobNode* const node : plan.jobs) KickOne(queue, node, machine);
+  std::vector<JobId> keyed;
+  for (JobNode* const node : plan.jobs) {
+    if (IsBuriedWithKey(node->job)) keyed.push_back(node->job.id);
+    KickOne(queue, node, machine);
+  }
+  for (const JobId id : keyed) RegainKey(id, machine);
   Outcome outcome;
   outcome.number.AddJobs(plan.jobs.size());
   outcome.number.AddSleepers(plan.sleepers);
@@ -141,6 +147,7 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
     } else if (IsKickableBy(command, node->job)) {
       QueueState* const queue = machine->tables.queues.FindOwner(node->job);
       KickOne(queue, node, machine);
+      RegainKey(id, machine);
       for (const std::string_view step : command.steps) {
         machine->lifecycle.ChangeInPlace(queue, node,
                                          [&] { AppendStep(step, queue, &node->job, machine); });

@@ -194,7 +194,12 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
   const bool is_cleaned_up =
       KeepsKeyForCleanup(node->job) && !StaysBuried(node->job, queue->record.options);
-  if (!IsChild(node->job) && !IsNamedByKey(node->job) && !is_cleaned_up) FreeKey(queue, &node->job);
+  const bool awaits_kick = IsBuriedWithKey(node->job) && IsInWorkflow(node->job) &&
+                           globals_->level() >= kLevelOfKeptKeys &&
+                           !MutantIs(Mutant::kBuriedWorkflowLosesKey);
+  if (!IsChild(node->job) && !IsNamedByKey(node->job) && !is_cleaned_up && !awaits_kick) {
+    FreeKey(queue, &node->job);
+  }
   if (globals_->level() < kLevelOfBatchTies) {
     LeaveBatch(&node->job, MemberEnd::kFailed);
   } else if (const BatchNode* const batch = tables_->FindBatchOf(node->job)) {
@@ -248,7 +253,8 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
   Job& job = node->job;
   const bool is_reserved = job.state == JobState::kReserved;
   // No handler runs while a push only awaits its acknowledgement.
-  const bool waits = is_reserved && queue->record.options.cancel_mode == CancelMode::kWait &&
+  const bool waits = is_reserved &&
+                     CancelAwaitsLease(job, queue->record.options, globals_->level()) &&
                      !AsReserved(job).awaits_ack() && !MutantIs(Mutant::kCancelFreesGroupEarly);
   if (!waits) {
     if (is_reserved) notices_->NoteEnded(job, EndedLease::Why::kDeleted);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/check.h"
@@ -13,13 +14,10 @@
 #include "queue/commands/waits.h"
 #include "queue/model/retiming.h"
 #include "queue/model/workflow.h"
+#include "queue/tables/dedup_table.h"
 
 namespace holdfast {
 namespace {
-
-// Messages leave room for the handler's steps, because a job at its limits is buried.
-constexpr uint32_t kStepRowsWithMessageMax = kStepRowsMax / 4 * 3;
-constexpr uint32_t kStepBytesWithMessageMax = kStepBytesMax / 4 * 3;
 
 bool IsValidSend(const SendCommand& command) {
   if (KindOfStep(command.step) != StepKind::kMessage) return false;
@@ -70,19 +68,52 @@ ItemOutcome EnqueueRecipient(const SendCommand& command, MachineParts* machine) 
   return item;
 }
 
-OutcomeCode AppendMessage(std::string_view step, JobNode* node, MachineParts* machine) {
+void AppendArrivedMessage(std::string_view step, JobNode* node, MachineParts* machine) {
   Job& job = node->job;
-  if (job.flow.unread_messages >= kUnreadMessagesMax ||
-      uint32_t{job.kin.steps} + job.kin.open_children >= kStepRowsWithMessageMax ||
-      uint64_t{job.kin.step_bytes} + CountedBytesOfStep(step) > kStepBytesWithMessageMax) {
+  QueueState* const queue = machine->tables.queues.FindOwner(job);
+  if (KindOfStep(step) == StepKind::kMessage && job.flow.unread_messages < kUnreadMessagesMax) {
+    machine->lifecycle.ChangeInPlace(queue, node, [&] { ++job.flow.unread_messages; });
+  }
+  AppendArrivedStep(step, ArrivedRow::kMessage, queue, node, machine);
+}
+
+OutcomeCode AppendMessage(const SendCommand& command, const ItemOutcome& recipient,
+                          MachineParts* machine) {
+  JobNode* const node = machine->tables.jobs.Find(recipient.job);
+  const bool is_new = !recipient.deduplicated;
+  std::string step(command.step);
+  if (!command.follow_ups.empty() && machine->globals.level() >= kLevelOfSuccessors) {
+    step += static_cast<char>(is_new ? OrEnqueueMark::kHasStartedJob : OrEnqueueMark::kUnused);
+    step += command.follow_ups.front().bytes;
+  }
+  if (!is_new && (node->job.flow.unread_messages >= kUnreadMessagesMax ||
+                  !HasRoomForMessage(node->job, CountedBytesOfStep(step)))) {
     return OutcomeCode::kTooManyMessages;
   }
-  QueueState* const queue = machine->tables.queues.FindOwner(job);
-  machine->lifecycle.ChangeInPlace(queue, node, [&] { ++job.flow.unread_messages; });
-  AppendArrivedStep(step, ArrivedRow::kMessage, queue, node, machine);
-  if (MutantIs(Mutant::kMessageStoredTwice))
-    AppendArrivedStep(step, ArrivedRow::kMessage, queue, node, machine);
+  AppendArrivedMessage(step, node, machine);
+  if (MutantIs(Mutant::kMessageStoredTwice)) {
+    AppendArrivedStep(step, ArrivedRow::kMessage, machine->tables.queues.FindOwner(node->job), node,
+                      machine);
+  }
   return OutcomeCode::kOk;
+}
+
+ItemOutcome EnqueueSuccessor(JobSpec spec, JobId predecessor, QueueState* queue,
+                             MachineParts* machine) {
+  // The messages came before the job's end, so the rest of its window must not stop them.
+  const auto* const entry = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key);
+  if (entry != nullptr && entry->second.job == predecessor &&
+      entry->second.expires != LogTime::Never()) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(entry->second));
+  }
+  const EnqueueTerms terms = {.caps =
+                                  MutantIs(Mutant::kSuccessorNeedsRoom) ? Caps::kAll : Caps::kNone};
+  const ItemOutcome item = EnqueueOne(queue, spec, machine, terms);
+  if (!item.deduplicated) return item;
+  const JobNode* const owner = item.state_known ? machine->tables.jobs.Find(item.job) : nullptr;
+  if (owner != nullptr && !owner->job.is_cancelled && !owner->job.awaits_outbox) return item;
+  spec.dedup_key = {};  // its owner will not run
+  return EnqueueOne(queue, spec, machine, terms);
 }
 
 }  // namespace
@@ -98,10 +129,37 @@ Outcome Execute(const SendCommand& command, MachineParts* machine) {
     item = EnqueueRecipient(command, machine);
   }
   if (item.code == OutcomeCode::kOk) {
-    item.code = AppendMessage(command.step, machine->tables.jobs.Find(item.job), machine);
+    item.code = AppendMessage(command, item, machine);
   }
   outcome.code = item.code;
   return outcome;
+}
+
+bool IsValidSuccessor(const CompleteCommand& command) {
+  if (!command.successor.has_value()) return true;
+  const auto& [job, steps] = *command.successor;
+  return command.mode == CompleteMode::kDelete && job.role == JobRole::kPlain && CanArrive(job) &&
+         job.spec.on_repeat == OnRepeat::kKeep && steps.size() <= kStepRowsMax;
+}
+
+void UncountMovedMessages(const SuccessorJob& successor, QueueState* queue, JobNode* node,
+                          MachineParts* machine) {
+  const auto moved = std::ranges::count(successor.steps, StepKind::kMessage, KindOfStep);
+  FlowMarks& flow = node->job.flow;
+  machine->lifecycle.ChangeInPlace(queue, node, [&] {
+    flow.unread_messages =
+        static_cast<uint16_t>(std::max<int64_t>(flow.unread_messages - moved, 0));
+  });
+}
+
+ItemOutcome StartSuccessor(const SuccessorJob& successor, JobId predecessor, QueueState* queue,
+                           MachineParts* machine) {
+  if (MutantIs(Mutant::kSuccessorNotStarted)) return {.deduplicated = true, .job = {}, .due = {}};
+  const ItemOutcome item = EnqueueSuccessor(successor.job.spec, predecessor, queue, machine);
+  if (item.code != OutcomeCode::kOk) return item;
+  JobNode* const node = machine->tables.jobs.Find(item.job);
+  for (const std::string_view step : successor.steps) AppendArrivedMessage(step, node, machine);
+  return item;
 }
 
 void CountUnreadMessages(const CompleteCommand& command, QueueState* queue, JobNode* node,

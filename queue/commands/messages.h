@@ -11,6 +11,9 @@
 
 namespace holdfast {
 
+// Also true if the command has none.
+bool IsValidSuccessor(const CompleteCommand& command);
+
 // All of these require that the command is valid, and so is its lease of `node`.
 
 // Takes over the worker's count, if the command has one.
@@ -22,6 +25,12 @@ bool MayMissMessages(const CompleteCommand& command, const Job& job);
 // Makes that job ready, and returns the command's outcome.
 Outcome ReplayForMessages(const CompleteCommand& command, QueueState* queue, JobNode* node,
                           MachineParts* machine);
+
+// Call the first before the job is done, and the second afterwards. `queue` is the job's.
+void UncountMovedMessages(const SuccessorJob& successor, QueueState* queue, JobNode* node,
+                          MachineParts* machine);
+ItemOutcome StartSuccessor(const SuccessorJob& successor, JobId predecessor, QueueState* queue,
+                           MachineParts* machine);
 
 // REQUIRES: IsRestart(command).
 Outcome RestartJob(const CompleteCommand& command, QueueState* queue, JobNode* node,

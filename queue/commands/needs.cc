@@ -10,6 +10,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "queue/commands/buried_keys.h"
 #include "queue/commands/collect.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
@@ -170,6 +171,7 @@ void NeedFor(const CompleteCommand& command, LogTime now, const MachineParts& ma
              Needs* needs) {
   NeedJob(command.held.job, machine, needs);
   for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, now, machine, needs);
+  if (command.successor.has_value()) NeedKeyAndGroup(command.successor->job, now, machine, needs);
 }
 
 void NeedFor(const SettlePushCommand& command, LogTime now, const MachineParts& machine,
@@ -256,9 +258,35 @@ void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& mac
   }
 }
 
-void NeedFor(const KickCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedDisplacedKey(JobId id, LogTime now, const MachineParts& machine, Needs* needs) {
+  const JobNode* const node = machine.tables.jobs.Find(id);
+  const std::string key = node == nullptr ? "" : DisplacedKeyOf(node->job, machine);
+  if (key.empty()) return;
+  const std::string& queue = machine.tables.queues.FindOwner(node->job)->record.name;
+  NeedKeyAndGroup({.queue = queue, .spec = SpecOfDisplacedKey(key)}, now, machine, needs);
+}
+
+void NeedFor(const KickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
-  if (queue != nullptr) NeedKicked(command, *queue, machine, needs);
+  if (queue == nullptr) return;
+  NeedKicked(command, *queue, machine, needs);
+  const PagedSet* const buried = queue->FindSet(SetKind::kBuried);
+  if (buried == nullptr || queue->dedup == nullptr || !needs->empty() ||
+      KickedState(command, *queue) != JobState::kBuried) {
+    return;
+  }
+  uint32_t left = std::min(command.bound, kKickMax);
+  for (auto next = buried->tree().begin(); next != buried->tree().end() && left-- > 0; ++next) {
+    NeedDisplacedKey(JobId(next->id), now, machine, needs);
+  }
+}
+
+void NeedFor(const KickJobsCommand& command, LogTime now, const MachineParts& machine,
+             Needs* needs) {
+  for (const JobId id : command.jobs) {
+    NeedJob(id, machine, needs);
+    NeedDisplacedKey(id, now, machine, needs);
+  }
 }
 
 // What time ends may be taken from the sets of holders and purges too, and a job that a closed

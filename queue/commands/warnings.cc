@@ -7,11 +7,13 @@
 #include <string_view>
 #include <variant>
 
+#include "queue/commands/buried_keys.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/request_content.h"
+#include "queue/model/workflow.h"
 
 namespace holdfast {
 namespace {
@@ -75,6 +77,14 @@ bool DoublesWaitingJob(const JobSpec& spec, const QueueState& queue, const Machi
          (earlier->state == JobState::kReady || earlier->state == JobState::kDelayed);
 }
 
+bool DisplacesBuriedJob(const JobSpec& spec, const QueueState& queue, const MachineParts& machine) {
+  if (queue.jobs_in(JobState::kBuried) == 0 || machine.globals.level() < kLevelOfKeptKeys) {
+    return false;
+  }
+  const Job* const earlier = ForecastKey(queue, spec, machine).yields;
+  return earlier != nullptr && IsBuriedWithKey(*earlier);
+}
+
 // Adds the jobs to a copy of the queue's counts.
 bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
                      const MachineParts& machine) {
@@ -123,8 +133,12 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
       WarnOnce(WarningCause::kCleanupPending, command.queue, found);
     }
     // A pending job takes its key only at its release.
-    if (queue != nullptr && command.pending.none() && DoublesWaitingJob(spec, *queue, machine)) {
+    if (queue == nullptr || !command.pending.none()) continue;
+    if (DoublesWaitingJob(spec, *queue, machine)) {
       WarnOnce(WarningCause::kDedupWindowEnded, command.queue, found);
+    }
+    if (DisplacesBuriedJob(spec, *queue, machine)) {
+      WarnOnce(WarningCause::kBuriedKeyTaken, command.queue, found);
     }
   }
   if (queue == nullptr) return;
@@ -137,8 +151,18 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
   }
 }
 
+void WarnOfDisplacedKey(const Job& job, const MachineParts& machine, FoundWarnings* found) {
+  const std::string key = DisplacedKeyOf(job, machine);
+  if (key.empty()) return;
+  const QueueState& queue = *machine.tables.queues.FindOwner(job);
+  const KeyForecast forecast = ForecastKey(queue, SpecOfDisplacedKey(key), machine);
+  if (forecast.owner == JobId() && forecast.yields == nullptr) return;
+  WarnOnce(WarningCause::kKickedWithoutKey, queue.record.name, found);
+}
+
 void WarnOfKickedJob(const JobNode* node, const MachineParts& machine, FoundWarnings* found) {
   if (node == nullptr || node->job.state != JobState::kBuried) return;
+  WarnOfDisplacedKey(node->job, machine, found);
   const BatchNode* const batch = machine.tables.FindBatchOf(node->job);
   if (batch == nullptr || machine.tables.queues.FindOwner(node->job) == nullptr) return;
   const BatchRow& row = batch->row;
@@ -170,7 +194,7 @@ void WarnOfCancel(const DeleteJobCommand& command, const MachineParts& machine,
     if (node->job.state != JobState::kReserved || node->job.due <= machine.now()) continue;
     const QueueState* const queue = machine.tables.queues.FindOwner(node->job);
     if (queue != nullptr && IsOrdered(queue->record.options) &&
-        queue->record.options.cancel_mode != CancelMode::kWait) {
+        !CancelAwaitsLease(node->job, queue->record.options, machine.globals.level())) {
       WarnOnce(WarningCause::kCancelBreaksOrder, queue->record.name, found);
     }
   }
@@ -208,7 +232,7 @@ void WarnAfterReplay(const Command& command, const MachineParts& machine, Outcom
 
 void WarnAfterComplete(const CompleteCommand& command, Outcome* outcome) {
   if (command.mode == CompleteMode::kSuspend) return;
-  for (size_t i = 1; i < outcome->items.size(); ++i) {
+  for (size_t i = 1; i < outcome->items.size() && i <= command.follow_ups.size(); ++i) {
     const ItemOutcome& item = outcome->items[i];
     if (item.deduplicated && item.job == command.held.job) {
       WarnOnce(WarningCause::kFollowUpDropped, command.follow_ups[i - 1].queue, &outcome->warnings);

@@ -443,6 +443,13 @@ struct SuspensionWait {
   bool operator==(const SuspensionWait&) const = default;
 };
 
+// The job that gets the unread messages of one that is done (workflow.h). No cap stops it. If a
+// live job has its key, that one gets the steps instead.
+struct SuccessorJob {
+  AddressedJob job = {};                     // for the same queue
+  std::vector<std::string_view> steps = {};  // encoded
+};
+
 // Ends a lease as a delete, a failed release or a bury does, and adds the follow-ups: all or
 // nothing. The outcome's first item is the lease's, and its code is the outcome's. If that is kOk,
 // an item for each follow-up comes after it. Codes without items: kOutboxFull, and
@@ -463,6 +470,9 @@ struct CompleteCommand {
   // With kSuspend and kDelete: the unread messages among the `seen_steps`. With it, a kDelete of a
   // job with more steps makes that ready instead, and all items count as deduplicated.
   std::optional<uint32_t> unread = std::nullopt;
+  std::optional<SuccessorJob> successor = std::nullopt;  // only with kDelete; adds a last item
+  // Not logged: the service turns these into steps (server/engine/unread_messages.h).
+  std::vector<uint32_t> unread_rows = {};
 };
 // A restart has no wait and no children. Its item code is kInvalidArgument while a child is open.
 inline bool IsRestart(const CompleteCommand& command) {

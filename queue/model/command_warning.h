@@ -29,8 +29,14 @@ enum class WarningCause : uint8_t {
   // Only in a replay. The API counts it, because other frontends derive their ids and may add
   // other details to a retry.
   kRequestIdReused = 10,
+  kBuriedKeyTaken = 11,
+  kKickedWithoutKey = 12,
+  kMessagesUnread = 13,
+  kStepsNearLimit = 14,
 };
-inline constexpr size_t kWarningCauses = 11;
+inline constexpr size_t kWarningCauses = 15;
+// The bits of Rejections::causes that a shard knows below kLevelOfKeptKeys.
+inline constexpr uint32_t kCausesOfLevel8 = (1 << 10) - 1;
 
 struct CommandWarning {
   WarningCause cause = {};

@@ -173,6 +173,12 @@ inline constexpr FeatureLevel kLevelOfSlots(9);
 inline constexpr FeatureLevel kLevelOfRequestContents(9);
 // A worker can report which jobs of a broken stream it has received (ReportCommand).
 inline constexpr FeatureLevel kLevelOfReports(9);
+// A buried workflow keeps its unique key (queue/commands/buried_keys.h).
+inline constexpr FeatureLevel kLevelOfKeptKeys(9);
+// Unread messages that were sent with or_enqueue start a successor (workflow.h).
+inline constexpr FeatureLevel kLevelOfSuccessors(9);
+// The cancel of a running job with a cleanup waits for its lease, whatever its queue's CancelMode.
+inline constexpr FeatureLevel kLevelOfLateCleanups(9);
 
 }  // namespace holdfast
 

@@ -80,10 +80,12 @@ inline uint64_t LimitOfFullGroup(const ItemOutcome& item) { return item.due.micr
 
 // One leased job.
 struct Grant {
-  Job job;                    // as it is after the reserve; job.token and job.due are the lease
-  std::string queue;          // name
-  std::string batch = {};     // name; empty unless IsInBatch(job), and once that is gone
-  bool allows_waits = false;  // as in the API. The service sets it, so it is not stored
+  Job job;                 // as it is after the reserve; job.token and job.due are the lease
+  std::string queue;       // name
+  std::string batch = {};  // name; empty unless IsInBatch(job), and once that is gone
+  // As in the API. The service sets these two, so they are not stored.
+  bool allows_waits = false;
+  bool allows_unread_rows = false;
 };
 
 struct Outcome {

@@ -15,6 +15,12 @@ constexpr char kChildKeyMark = '\xff';
 
 }  // namespace
 
+bool CancelAwaitsLease(const Job& job, const QueueOptions& options, FeatureLevel level) {
+  return options.cancel_mode == CancelMode::kWait ||
+         (job.flow.has_on_abort != 0 && level >= kLevelOfLateCleanups &&
+          !MutantIs(Mutant::kCleanupOvertakesStep));
+}
+
 FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode) {
   FlowMarks marks = job.flow;
   const bool is_done = ending == Ending::kDone;

@@ -32,6 +32,9 @@
 //
 // A suspension whose first step is a kRestart replaces all of the job's steps.
 //
+// A message that was sent with or_enqueue keeps that job in its row. If such messages are unread
+// when their job is done, the same command adds a *successor* and moves them there.
+//
 // Jobs with a parent or steps keep their ids: they are not moved or replaced, and become no dead
 // letters.
 //
@@ -46,6 +49,7 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/job.h"
 #include "queue/model/queue_options.h"
 
@@ -62,6 +66,9 @@ inline constexpr uint32_t kStepBytesMax = 64 << 20;
 inline constexpr uint32_t kArrivedStepRowsMax = UINT16_MAX;
 inline constexpr uint32_t kArrivedStepBytesMax = 1U << 31;
 inline constexpr uint32_t kUnreadMessagesMax = 1000;
+// Messages leave room for the handler's steps, because a job at its limits is buried.
+inline constexpr uint32_t kStepRowsWithMessageMax = kStepRowsMax / 4 * 3;
+inline constexpr uint32_t kStepBytesWithMessageMax = kStepBytesMax / 4 * 3;
 // Kept steps may fill a parent's steps up to this size.
 inline constexpr uint32_t kStepBytesWithKeptMax = kStepBytesMax / 2;
 // A root that fails with a cleanup keeps a record for at least this long.
@@ -107,6 +114,12 @@ inline bool NeedsWaits(StepKind kind) {
          kind != StepKind::kMessage;
 }
 
+// In an encoded kMessage, one of these may follow the message id. The rest is then its or_enqueue.
+enum class OrEnqueueMark : uint8_t {
+  kUnused = 1,
+  kHasStartedJob = 2,  // and no handler has received a message since
+};
+
 struct StepRow {
   LogTime time = {};
   std::string step = {};  // encoded (server/engine/codec/step_codec.h)
@@ -147,6 +160,15 @@ inline bool KeepsKeyForCleanup(const Job& job) {
 inline bool AwaitsCleanupWithKey(const Job& job) {
   return KeepsKeyForCleanup(job) && (job.is_cancelled || job.state == JobState::kBuried);
 }
+// True of a buried root that still holds a unique key. A new job takes that key.
+inline bool IsBuriedWithKey(const Job& job) {
+  return job.state == JobState::kBuried && job.key_scope == DedupScope::kDone && !IsChild(job);
+}
+// True if its steps leave room for a further message of this size.
+inline bool HasRoomForMessage(const Job& job, uint32_t counted_bytes) {
+  return uint32_t{job.kin.steps} + job.kin.open_children < kStepRowsWithMessageMax &&
+         uint64_t{job.kin.step_bytes} + counted_bytes <= kStepBytesWithMessageMax;
+}
 // False for a parent that was kicked and then waits for a retry.
 inline bool IsSuspended(const Job& job) {
   if (job.state != JobState::kDelayed) return false;
@@ -181,6 +203,9 @@ inline bool StaysBuried(const Job& job, const QueueOptions& options) {
   return job.kin.stays_buried != 0 ||
          (HasGroup(job) && options.group_failure == GroupFailure::kStop);
 }
+
+// True if a cancel of this reserved job waits for the end of its lease.
+bool CancelAwaitsLease(const Job& job, const QueueOptions& options, FeatureLevel level);
 
 // The marks that a job has once it has ended. `mode`: that of its queue.
 FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode);

@@ -217,7 +217,10 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
   const bool fails =
       (IsChild(*job) || job->flow.has_on_abort != 0) && job->kin.stays_buried == 0 && !stops;
-  if (!IsChild(*job) && !IsNamedByKey(*job) && !(fails && KeepsKeyForCleanup(*job))) FreeKey(job);
+  const bool awaits_kick =
+      level_ >= FeatureLevel(9) && IsInWorkflow(*job) && job->key_scope == DedupScope::kDone;
+  if (!IsChild(*job) && !IsNamedByKey(*job) && !(fails && KeepsKeyForCleanup(*job)) && !awaits_kick)
+    FreeKey(job);
   if (IsChild(*job) && !fails) Use("child stays buried");
   if (is_letter || fails) given_up_.push_back(job->id);
 }
@@ -608,6 +611,7 @@ Outcome Oracle::Do(const KickCommand& command) {
     from = JobState::kDelayed;
   }
   Outcome outcome;
+  std::vector<JobId> unburied;
   for (const Job& job : Range(queue->id, from)) {
     if (outcome.number.jobs() >= std::min(command.bound, kKickMax)) break;
     if (IsPending(job)) continue;
@@ -623,7 +627,9 @@ Outcome Oracle::Do(const KickCommand& command) {
     }
     KickJob(Find(job.id));
     outcome.number.AddJobs(1);
+    if (from == JobState::kBuried) unburied.push_back(job.id);
   }
+  for (const JobId id : unburied) RegainKey(id);
   return outcome;
 }
 
@@ -643,6 +649,7 @@ Outcome Oracle::Do(const KickJobsCommand& command) {
       outcome.items.push_back(Refused(id, OutcomeCode::kNotKickable));
     } else {
       KickJob(job);
+      RegainKey(id);
       for (const std::string_view step : command.steps) AppendStep(job, step);
       outcome.number.AddJobs(1);
       outcome.items.push_back(Done(*job));

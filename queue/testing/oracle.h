@@ -254,6 +254,9 @@ class Oracle {
   // oracle_messages.cc
   Job* RecipientOf(const SendCommand& command);
   // nullopt if the command goes on as any other Complete.
+  void RegainKey(JobId id);
+  void AppendMessage(Job* job, std::string_view step);
+  ItemOutcome StartSuccessor(const CompleteCommand& command);
   std::optional<Outcome> CheckMessages(const CompleteCommand& command, Job* job);
   // oracle_endings.cc
   void MarkEnd(Job* job, Ending ending) const;

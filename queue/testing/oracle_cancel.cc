@@ -9,7 +9,8 @@ bool Oracle::Cancel(Job* job) {
   const bool is_held = job->state == JobState::kReserved;
   // No handler has a pushed job that only awaits its acknowledgement.
   const bool is_running = is_held && !awaited_.contains(job->id);
-  if (!is_running || QueueOf(*job)->options.cancel_mode == CancelMode::kNow) {
+  const bool cleanup_waits = level_ >= FeatureLevel(9) && job->flow.has_on_abort != 0;
+  if (!is_running || (QueueOf(*job)->options.cancel_mode == CancelMode::kNow && !cleanup_waits)) {
     if (is_held) EndLease(*job, Machine::EndedLease::Why::kDeleted);
     Finish(job->id, Ending::kCancelled);
     return true;

@@ -125,6 +125,11 @@ Outcome Oracle::Do(const CompleteCommand& command) {
   if (!HasRoomForFollowUps(command.follow_ups, exempt)) return Just(OutcomeCode::kOutboxFull);
   Outcome outcome = AddSteps(command, held);
   if (outcome.code != OutcomeCode::kOk) return outcome;
+  if (command.successor.has_value()) {
+    for (const std::string_view step : command.successor->steps) {
+      if (step[0] == 13 && held->flow.unread_messages > 0) --held->flow.unread_messages;
+    }
+  }
   completing_ = batch;
   if (command.mode == CompleteMode::kDelete) {
     outcome = Do(DeleteCommand{leases, {command.result}, command.worker});
@@ -144,6 +149,7 @@ Outcome Oracle::Do(const CompleteCommand& command) {
   if (level_ >= FeatureLevel(7) && keeps_record && command.mode == CompleteMode::kDelete) {
     NoteFollowUps(command, source, outcome);
   }
+  if (command.successor.has_value()) outcome.items.push_back(StartSuccessor(command));
   return outcome;
 }
 

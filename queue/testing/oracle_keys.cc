@@ -1,5 +1,6 @@
 // How the oracle treats dedup keys.
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -7,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
 
@@ -67,7 +69,7 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, const QueueRecord
   if (!dedups_.contains(key)) last = nullptr;  // it has just lost its unique key
   if (!is_taken && last == nullptr) dedups_.erase(key);
   if (!dedups_.contains(key) || (last != nullptr && HoldsKeyInReserve(*last))) is_taken = false;
-  if (last != nullptr && AwaitsCleanupWithKey(*last)) is_taken = false;
+  if (last != nullptr && (AwaitsCleanupWithKey(*last) || IsBuriedWithKey(*last))) is_taken = false;
 
   const Job* newest = last;
   if (by_name && last == nullptr) {
@@ -120,7 +122,18 @@ void Oracle::TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job) {
     }
     if (earlier.size() > 7) FreeKey(Find(*earlier.begin()));
   } else if (old.expires == LogTime::Never()) {
-    FreeKey(Find(old.job));
+    Job* const owner = Find(old.job);
+    if (IsBuriedWithKey(*owner) &&
+        (owner->flow.has_on_abort == 0 || StaysBuried(*owner, queue.options))) {
+      Use("new job takes a buried workflow's key");
+      JobSpec displaced;
+      displaced.dedup_key = name;
+      displaced.dedup_scope = DedupScope::kDone;
+      const std::string parked = ParkedKey(old.job, displaced);
+      dedups_[{queue.id, parked}] = {queue.id, parked, old.job, LogTime::Never()};
+    } else {
+      FreeKey(owner);
+    }
   }
   dedups_.erase(key);
   const LogTime end =
@@ -132,6 +145,22 @@ void Oracle::TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job) {
     job->key_scope = spec.dedup_scope;
     dedups_[key] = {queue.id, name, job->id, LogTime::Never(), names ? end : LogTime()};
   }
+}
+
+void Oracle::RegainKey(JobId id) {
+  Job* const job = Find(id);
+  const auto held = std::ranges::find_if(dedups_, [id](const auto& entry) {
+    return entry.second.job == id && entry.second.key.starts_with(kParkedKeyMark);
+  });
+  if (job == nullptr || held == dedups_.end()) return;
+  const auto parked = held->first;
+  const JobSpec spec = SpecOfParkedKey(parked.second);
+  const QueueRecord& queue = *QueueOf(*job);
+  const Job* replaced = nullptr;
+  Repeat(spec, queue, BatchId(), &replaced);
+  if (dedups_.contains({queue.id, std::string(spec.dedup_key)})) return;
+  dedups_.erase(parked);
+  TakeKey(spec, queue, job);
 }
 
 }  // namespace holdfast

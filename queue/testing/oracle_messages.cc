@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
@@ -21,6 +23,32 @@ Job* Oracle::RecipientOf(const SendCommand& command) {
     if (newest == nullptr || job->id > newest->id) newest = job;
   }
   return newest;
+}
+
+void Oracle::AppendMessage(Job* job, std::string_view step) {
+  if (step[0] == 13 && job->flow.unread_messages < 1000) ++job->flow.unread_messages;
+  AppendStep(job, step);
+  if (CountArrivedRow(job)) MakeReadyOrDelayed(job, LogDuration());
+}
+
+ItemOutcome Oracle::StartSuccessor(const CompleteCommand& command) {
+  const SuccessorJob& successor = command.successor.value();
+  QueueRecord* const queue = Queue(successor.job.queue);
+  JobSpec spec = successor.job.spec;
+  std::erase_if(dedups_, [&](const auto& entry) {
+    return entry.second.job == command.held.job && entry.second.key == spec.dedup_key &&
+           entry.second.expires != LogTime::Never();
+  });
+  ItemOutcome item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone});
+  const Job* const owner = item.state_known ? Find(item.job) : nullptr;
+  if (item.deduplicated && (owner == nullptr || owner->is_cancelled || owner->awaits_outbox)) {
+    spec.dedup_key = {};
+    item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone});
+  }
+  if (item.code != OutcomeCode::kOk) return item;
+  Use("successor gets messages");
+  for (const std::string_view step : successor.steps) AppendMessage(Find(item.job), step);
+  return item;
 }
 
 Outcome Oracle::Do(const SendCommand& command) {
@@ -43,16 +71,18 @@ Outcome Oracle::Do(const SendCommand& command) {
     if (item.code == OutcomeCode::kOk) job = Find(added.job);
   }
   if (job != nullptr) {
+    std::string step(command.step);
+    if (level_ >= FeatureLevel(9) && !command.follow_ups.empty()) {
+      step += (item.deduplicated ? "\x01" : "\x02") + std::string(command.follow_ups[0].bytes);
+    }
     const bool fits = job->flow.unread_messages < 1000 &&
                       job->kin.steps + job->kin.open_children < 15'000 &&
-                      job->kin.step_bytes + 24 + command.step.size() <= 50'331'648;
+                      job->kin.step_bytes + 24 + step.size() <= 50'331'648;
     item.job = job->id;
     item.code = fits ? OutcomeCode::kOk : OutcomeCode::kTooManyMessages;
     if (fits) {
       Use(item.deduplicated ? "message is stored" : "message starts its job");
-      ++job->flow.unread_messages;
-      AppendStep(job, command.step);
-      if (CountArrivedRow(job)) MakeReadyOrDelayed(job, LogDuration());
+      AppendMessage(job, step);
     }
   }
   Outcome outcome = Just(item.code);

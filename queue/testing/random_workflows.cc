@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "queue/commands/commands.h"
 #include "queue/model/workflow.h"
 #include "queue/testing/text.h"
 
@@ -118,6 +119,19 @@ void RandomWorkflows::AddMessagesTo(CommandBody* body) {
   } else if (std::holds_alternative<EnqueueCommand>(*body) && prng_.Chance(1, 10)) {
     *body = Send();
   }
+}
+
+void RandomWorkflows::AddSuccessorTo(CommandBody* body) {
+  auto* const complete = std::get_if<CompleteCommand>(body);
+  const Job* const job = complete == nullptr ? nullptr : oracle_.FindJob(complete->held.job);
+  if (job == nullptr || complete->mode != CompleteMode::kDelete || prng_.Chance(1, 2)) return;
+  AddressedJob next = follow_up_();
+  QueueRecord queue;
+  if (!oracle_.FindQueue(next.queue, &queue) || queue.id != job->queue) return;
+  if (!IsValidSpec(next.spec) || next.spec.buried || next.spec.past.has_value()) return;
+  if (next.spec.dedup_key.empty()) next.spec.dedup_key = "k1";
+  next.spec.on_repeat = OnRepeat::kKeep;
+  complete->successor = SuccessorJob{next, {"\x0c", "\x0d"}};
 }
 
 SendCommand RandomWorkflows::Send() {

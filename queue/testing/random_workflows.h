@@ -33,6 +33,8 @@ class RandomWorkflows {
   void AddTo(CommandBody* body);
   // The same for all that needs kLevelOfWaits.
   void AddWaitsTo(CommandBody* body);
+  // REQUIRES: level 9.
+  void AddSuccessorTo(CommandBody* body);
   // Adds messages, restarts, cleanups and kept steps. REQUIRES: level 8.
   void AddMessagesTo(CommandBody* body);
   // REQUIRES: the outbox entry is in a lane for children or results.

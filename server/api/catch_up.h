@@ -6,7 +6,10 @@
 //
 // A restart drops the rows that name stray children, so those children are cancelled first.
 //
-// Bounds: 8 MiB of steps in the command. Beyond that, the job is replayed.
+// If the worker has named its unread rows, the command gets those (unread_messages.h).
+//
+// Bounds: without named rows, 8 MiB of steps in the command, beyond which the job is replayed. With
+// them, 128 MiB in all calls of the node, beyond which a call gets RESOURCE_EXHAUSTED.
 // Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_API_CATCH_UP_H_

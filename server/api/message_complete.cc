@@ -1,6 +1,9 @@
 #include "server/api/message_complete.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -84,6 +87,26 @@ Violation ReadWaitAndProgress(const v1::CompleteRequest& request, CompleteComman
   return CheckAtMost("wait.wake_after", wait.wake_after(), kStepRowsMax);
 }
 
+// REQUIRES: `out` has its mode and its steps.
+Violation ReadUnreadRows(const v1::CompleteRequest& request, CompleteCommand* out) {
+  const auto& rows = request.unread_rows();
+  if (rows.empty()) return nullptr;
+  if (out->mode != CompleteMode::kDelete && !IsRestart(*out)) {
+    return MakeViolation("unread_rows", "requires a restart, or the mode COMPLETE_MODE_DELETE");
+  }
+  if (std::ranges::count(out->steps, StepKind::kMessage, KindOfStep) != 0) {
+    return MakeViolation("unread_rows", "cannot be combined with steps of the kind MESSAGE");
+  }
+  if (std::ranges::adjacent_find(rows, std::greater_equal<>()) != rows.end() ||
+      rows[rows.size() - 1] >= std::min(request.seen_steps(), kArrivedStepRowsMax)) {
+    return MakeViolation("unread_rows", "must be ascending, and below seen_steps");
+  }
+  out->unread_rows.assign(rows.begin(), rows.end());
+  out->unread = static_cast<uint32_t>(rows.size());
+  out->seen_steps = request.seen_steps();
+  return nullptr;
+}
+
 // REQUIRES: `out` has its lease and its mode.
 Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_bytes_max,
                                EncodedParts* parts, CompleteCommand* out) {
@@ -102,6 +125,7 @@ Violation ReadStepsAndChildren(const v1::CompleteRequest& request, size_t body_b
     out->unread = request.unread_messages();
     out->seen_steps = request.seen_steps();
   }
+  if (Violation violation = ReadUnreadRows(request, out)) return violation;
   if (out->mode != CompleteMode::kSuspend) {
     if (request.children().empty()) return nullptr;
     return MakeViolation("children", "requires the mode COMPLETE_MODE_SUSPEND");
@@ -192,6 +216,7 @@ std::optional<Failure> ReduceToLease(size_t follow_ups, ExecuteResult* result) {
     outcome.items.resize(1);
     return std::nullopt;
   }
+  if (outcome.items.size() == 2 + follow_ups) outcome.items.pop_back();  // a successor
   std::optional<Failure> failure = WholeFailure(*result, 1 + follow_ups);
   if (!failure.has_value()) outcome.items.resize(1);
   return failure;

@@ -215,6 +215,7 @@ void AppendPlainGrant(int field, const Grant& grant, const PayloadView& payload,
   fields.Number(v1::Job::kKeepsRecordFieldNumber, job.started != LogTime() ? 1 : 0);
   fields.Number(v1::Job::kCancelRequestedFieldNumber, job.is_cancelled ? 1 : 0);
   fields.Number(v1::Job::kAllowsWaitsFieldNumber, grant.allows_waits ? 1 : 0);
+  fields.Number(v1::Job::kAllowsUnreadRowsFieldNumber, grant.allows_unread_rows ? 1 : 0);
   const std::string_view bytes = fields.bytes();
   AppendFieldStart(field, bytes.size() + payload.body.size(), out);
   out->append(bytes.substr(0, before_body)).append(payload.body).append(bytes.substr(before_body));
@@ -256,6 +257,7 @@ absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime no
   if (grant.job.started != LogTime() || IsChild(grant.job)) out->set_keeps_record(true);
   // A job that needs waits proves the level, even if this node has not learned of it yet.
   out->set_allows_waits(grant.allows_waits || grant.job.flow.needs_waits != 0);
+  out->set_allows_unread_rows(grant.allows_unread_rows);
   if (grant.job.kin.steps != 0) out->set_log_micros(StartOfLease(grant.job).micros());
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }

@@ -95,8 +95,8 @@ constexpr Answer kOutcomes[] = {
     {Code::kFailedPrecondition, "WARNING_REJECTED", "-", 409,
      "The call would get a warning that its client rejects; nothing was done."},
     {Code::kResourceExhausted, "TOO_MANY_MESSAGES", "-", 507,
-     "The job has 1000 unread messages, or its steps are at their limit; nothing was done. Send "
-     "again after it has received some, or has restarted."},
+     "The job has 1000 unread messages, or its steps are at their limit; nothing was done. Only "
+     "a restart makes room for more steps. `holdfast why` shows what the job waits for."},
     {Code::kResourceExhausted, "QUEUE_FULL_JOBS", "OUT_OF_MEMORY", 507,
      "The job's group holds as many jobs as group_max_jobs allows.", kQueuePauseMs},
 };

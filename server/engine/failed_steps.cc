@@ -26,10 +26,11 @@ void FailedSteps::Add(const StepView& step) {
   }
   if (step.kind == StepKind::kReset) {
     named.state = State::kUndecided;
-    named.is_cancelled = false;
+    named.is_cancelled = named.is_patch = false;
     return;
   }
   last_action_row_ = rows_;
+  if (step.kind == StepKind::kChoice && step.name.starts_with("patched:")) named.is_patch = true;
   if (step.kind == StepKind::kCall) named.is_open = true;
   if (step.kind == StepKind::kCancel) named.is_cancelled = true;
   if (step.kind == StepKind::kValue || step.kind == StepKind::kError) {
@@ -61,6 +62,8 @@ std::optional<std::vector<std::string>> FailedSteps::ResetsOf(std::string_view n
     if (found == names_.end()) continue;
     const Named& named = found->second;
     const bool is_nested = end < name.size();
+    if (named.is_patch && !is_nested)
+      return {{EncodeStep({.kind = StepKind::kReset, .name = name})}};
     if (!named.has_failed && named.state == State::kSucceeded) break;
     if (!named.has_failed || (is_nested && named.end_row == 0)) continue;
     std::vector<std::string> steps;

@@ -40,7 +40,8 @@ class FailedSteps {
     bool has_failed = false;  // ever
     bool is_open = false;
     bool is_cancelled = false;
-    uint32_t end_row = 0;  // counted from 1; 0: no child has decided it
+    bool is_patch = false;  // a kick may forget it, so that code without the patch can go on
+    uint32_t end_row = 0;   // counted from 1; 0: no child has decided it
   };
 
   void AppendResets(std::string_view name, std::vector<std::string>* steps) const;

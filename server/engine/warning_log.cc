@@ -18,7 +18,8 @@ constexpr const WarningKind* kKindsOfCauses[] = {
     &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,   &kWarnDelayedJobOvertaken,
     &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
     &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending,
-    &kWarnDedupWindowEnded,    &kWarnRequestIdReused};
+    &kWarnDedupWindowEnded,    &kWarnRequestIdReused,   &kWarnBuriedKeyTaken,
+    &kWarnKickedWithoutKey,    &kWarnMessagesUnread,    &kWarnStepsNearLimit};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {

@@ -90,7 +90,7 @@ class SegmentWriter {
   uint64_t kept_ = 0;    // what counts ends here
   bool sync_failed_ = false;
   uint64_t mean_write_bytes_ = 0;  // a moving average
-  std::string tail_;  // what is in the file from synced_ on, up to kTailBytesMax of it
+  std::string tail_;               // what is in the file from synced_ on, up to kTailBytesMax of it
 
   std::unique_ptr<char[]> scratch_;
   size_t scratch_used_ = 0;

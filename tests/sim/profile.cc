@@ -405,6 +405,8 @@ std::vector<Profile> MakeProfiles() {
                                      "the same with full queues, outboxes and disks"));
   profiles.push_back(WorkflowProfile(Workload::kLastingWorkflows, "workflows-lasting",
                                      "the same beside a minority that never heals"));
+  profiles.push_back(
+      WorkflowProfile(Workload::kInboxes, "inboxes", "keyed workflows that live on messages"));
   return profiles;
 }
 
@@ -442,7 +444,8 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   if (profile.workload == Workload::kPending) setup.faults_end *= 2;
   if (profile.workload == Workload::kHistory) DrawHistory(random, &setup);
   if (profile.workload == Workload::kPush) DrawPush(random, &setup);
-  if (HasWorkflows(profile.workload)) DrawWorkflows(random, profile.workload, &setup);
+  if (HasWorkflows(profile.workload) || profile.workload == Workload::kInboxes)
+    DrawWorkflows(random, profile.workload, &setup);
   if (!setup.gentle) DrawLostMinority(random, &setup);
   std::vector<ActionKind> kinds = DrawKinds(random, profile, setup);
   const auto has_any = [&kinds](std::initializer_list<ActionKind> any) {

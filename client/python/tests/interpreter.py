@@ -7,8 +7,14 @@ With INTERPRETER_FORM=sync, the handler is a `def`, and its branches are threads
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
+import pathlib
+import random
 import sys
+import time
+import traceback
+import types
 from collections import Counter
 from collections.abc import Coroutine
 from concurrent.futures import ThreadPoolExecutor
@@ -55,6 +61,7 @@ class Interpreter:
     def __init__(self, job: Job) -> None:
         self.job, self.id = job, job.data["id"]
         self.handles: dict[str, Any] = {}
+        self.version = random.choice(pathlib.Path(os.environ["INTERPRETER_VERSIONS"]).read_text())
 
     async def run(self, ops: list[Op], last: str) -> str:
         for op in ops:
@@ -69,7 +76,10 @@ class Interpreter:
     def effect(self, op: Op, last: str) -> str:
         os.write(1, f"{self.id} {op['name']} {last}\n".encode())
         if self.count(op["name"]) <= op.get("fails", 0):
-            raise Declined(op["name"])
+            error = Declined(op["name"])
+            if "status" in op:
+                error.response = types.SimpleNamespace(status_code=op["status"], text="empty")
+            raise error
         return f"{op['name']}({last})"
 
     def start(self, op: Op, last: str) -> Any:
@@ -104,8 +114,28 @@ class Interpreter:
         return await self.value_of(self.handles[op["handle"]])
 
     async def op_step(self, op: Op, last: str) -> str:
-        step = self.job.step(op["name"], lambda: self.effect(op, last), **options(op))
-        return await outcome(step)
+        async def cancelled() -> str:
+            client.cancel_job(self.job.id)
+            end = time.monotonic() + 0.05
+            while (left := end - time.monotonic()) > 0:
+                with contextlib.suppress(BaseException):
+                    await outcome((time.sleep if IS_SYNC else asyncio.sleep)(left))
+            return self.effect(op, last)
+
+        def work() -> Any:
+            if not op.get("cancels"):
+                return self.effect(op, last)
+            return without_loop(cancelled()) if IS_SYNC else cancelled()
+
+        return await outcome(self.job.step(op["name"], work, **options(op)))
+
+    async def op_patched(self, op: Op, last: str) -> str:
+        is_new = self.job.patched(op["name"]) if self.version == "2" else self.version == "3"
+        return await self.run(op["then" if is_new else "else"], last)
+
+    async def op_on_abort(self, op: Op, last: str) -> None:
+        data = {"id": f"{self.id}/cleanup", "last": last, "body": op["body"]}
+        self.job.on_abort(self.job.queue, data)
 
     async def op_sleep(self, op: Op, last: str) -> None:
         name = None if op.get("unnamed") else op["name"]
@@ -116,6 +146,11 @@ class Interpreter:
             return await self.run(op["body"], last)
         except Declined as error:
             caught = f"declined:{error}"
+            if op.get("reads") == "log":
+                traceback.format_exc(), repr(error), repr(vars(error))
+            elif "reads" in op:
+                is_status = op["reads"] == "status"
+                caught += f":{error.response.status_code if is_status else error.response.text}"
         except TimeoutError:
             caught = "timeout"
         except ChildFailed as error:
@@ -134,7 +169,8 @@ class Interpreter:
         return "+".join(future.result() for future in futures)
 
     async def op_bury(self, op: Op, last: str) -> None:
-        raise Bury("buried")
+        if "name" not in op or self.count(op["name"]) == 1:
+            raise Bury("buried")
 
     async def op_crash(self, op: Op, last: str) -> None:
         if self.count(op["name"]) == 1:
@@ -186,6 +222,7 @@ def handle(job: Job) -> str:
 
 
 if __name__ == "__main__":
-    worker = Worker(Client(sys.argv[1]), concurrency=16)
+    client = Client(sys.argv[1])
+    worker = Worker(client, concurrency=16)
     worker.job(sys.argv[2])(handle if IS_SYNC else handle_async)
     worker.run()

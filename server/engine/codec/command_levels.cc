@@ -43,6 +43,7 @@ FeatureLevel LevelOfBody(const KickCommand& body) {
 }
 bool IsStepOfWaits(std::string_view step) { return KindOfStep(step) > StepKind::kReset; }
 FeatureLevel LevelOfBody(const CompleteCommand& body) {
+  if (body.successor.has_value()) return kLevelOfSuccessors;
   if (body.unread.has_value()) return kLevelOfWaits;
   if (body.wait.has_value() || body.progress.has_value() ||
       std::ranges::any_of(body.steps, IsStepOfWaits) ||
@@ -184,6 +185,7 @@ FeatureLevel LevelNeededBy(const Command& command) {
       command.body);
   if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
   if (command.rejects != Rejections()) level = std::max(level, kLevelOfWarnings);
+  if (command.rejects.causes > kCausesOfLevel8) level = std::max(level, kLevelOfKeptKeys);
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 
@@ -235,7 +237,12 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
 }
 
 bool DropRejections(FeatureLevel level, Command* command) {
-  if (level >= kLevelOfWarnings || command->rejects == Rejections()) return false;
+  if (level >= kLevelOfKeptKeys || command->rejects == Rejections()) return false;
+  if (level >= kLevelOfWarnings && (command->rejects.causes & kCausesOfLevel8) != 0) {
+    const uint32_t causes = command->rejects.causes;
+    command->rejects.causes &= kCausesOfLevel8;
+    return command->rejects.causes != causes;
+  }
   if (command->rejects.is_dry_run) *command = {.request = {}, .body = KickJobsCommand()};
   command->rejects = {};
   return true;

@@ -26,6 +26,7 @@
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/codec/step_codec.h"
 #include "server/engine/testing/golden_level7.h"
 #include "server/engine/testing/golden_level8.h"
 
@@ -680,7 +681,15 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 Lines SlotCommands() {
   const LeaseRefs leases = {{JobId(35), LeaseToken(2)}};
   const Holder holder = {NodeId(1), 17, 400};
+  const std::string job = EncodeAddressedJob("mail", JobSpec(), PayloadView());
+  const std::string note =
+      EncodeStep({.kind = StepKind::kNote, .name = "n", .received_ids = {"7"}});
+  const std::string message = EncodeStep(
+      {.kind = StepKind::kMessage, .name = "m", .or_enqueue = job, .has_started_job = true});
+  const CompleteCommand done = {.successor =
+                                    SuccessorJob{DecodeAddressedJob(job).value(), {note, message}}};
   return {
+      {"command.complete_successor", EncodeCommand({{}, done})},
       {"command.abandon", EncodeCommand({{}, AbandonCommand{leases, LogDuration::Seconds(30)}})},
       {"command.report", EncodeCommand({{}, ReportCommand{"mail", holder, {leases.front()}}})},
       {"command.bury_late", EncodeCommand({{}, BuryCommand{leases, {}, {}, LeaseRule::kLatest}})},

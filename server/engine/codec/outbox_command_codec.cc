@@ -45,6 +45,7 @@ constexpr uint8_t kCompleteHasSteps = 8;
 constexpr uint8_t kCompleteHasWait = 16;
 constexpr uint8_t kCompleteHasProgress = 32;
 constexpr uint8_t kCompleteHasUnread = 64;
+constexpr uint8_t kCompleteHasSuccessor = 128;
 constexpr uint8_t kArrivalIsLetter = 1;
 constexpr uint8_t kArrivalNeedsQueue = 2;
 constexpr uint8_t kArrivalIsRetry = 4;
@@ -306,6 +307,7 @@ void PutBody(std::string* out, const CompleteCommand& body) {
                                       (body.wait.has_value() ? kCompleteHasWait : 0) |
                                       (body.progress.has_value() ? kCompleteHasProgress : 0) |
                                       (body.unread.has_value() ? kCompleteHasUnread : 0) |
+                                      (body.successor.has_value() ? kCompleteHasSuccessor : 0) |
                                       (HasCompleteReport(body) ? kCompleteHasReport : 0)));
   if (body.delay.has_value()) Put(out, *body.delay);
   if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
@@ -320,13 +322,16 @@ void PutBody(std::string* out, const CompleteCommand& body) {
   if (body.wait.has_value()) PutSuspensionWait(out, *body.wait);
   if (body.progress.has_value()) PutTouchProgress(out, *body.progress);
   if (body.unread.has_value()) Put(out, uint64_t{*body.unread});
+  if (body.successor.has_value()) {
+    PutListItem(out, body.successor->job);
+    PutItemList(out, body.successor->steps, kStepRowsMax);
+  }
   PutItemList(out, body.follow_ups, kFollowUpsMax);
 }
 bool ReadBody(ByteReader* in, CompleteCommand* body) {
   uint8_t flags = 0;
   return ReadEach(in, &body->held.job, &body->held.token) &&
-         ReadEnum(in, CompleteMode::kContinue, &body->mode) &&
-         ReadFlags(in, 2 * kCompleteHasUnread - 1, &flags) &&
+         ReadEnum(in, CompleteMode::kContinue, &body->mode) && in->Fixed8(&flags) &&
          ((flags & kCompleteHasDelay) == 0 || Read(in, &body->delay.emplace())) &&
          ((flags & kCompleteHasFailure) == 0 ||
           (field_codec::ReadFailureText(in, &body->failure) && !body->failure.empty())) &&
@@ -340,6 +345,9 @@ bool ReadBody(ByteReader* in, CompleteCommand* body) {
          ((flags & kCompleteHasProgress) == 0 ||
           ReadTouchProgress(in, &body->progress.emplace())) &&
          ((flags & kCompleteHasUnread) == 0 || Read(in, &body->unread.emplace())) &&
+         ((flags & kCompleteHasSuccessor) == 0 ||
+          (ReadListItem(in, &body->successor.emplace().job) &&
+           ReadItemList(in, kStepRowsMax, &body->successor->steps))) &&
          ReadItemList(in, kFollowUpsMax, &body->follow_ups);
 }
 

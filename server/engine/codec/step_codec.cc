@@ -44,12 +44,22 @@ bool ReadMessageId(ByteReader* in, std::string_view* id) {
   return in->Bytes(id) && id->size() <= kMessageIdBytesMax;
 }
 
-bool ReadRestartStep(ByteReader* in, StepView* step) {
-  uint64_t count = 0;
-  if (!ReadStepResult(in, &step->result) || !field_codec::Read(in, &step->restarts) ||
-      !field_codec::ReadCount(in, kReceivedIdsMax, 1, &count)) {
+// The job is the rest of the step, so that the machine can append it.
+bool ReadOrEnqueue(ByteReader* in, StepView* step) {
+  if (in->remaining() == 0) return true;
+  OrEnqueueMark mark = {};
+  if (!field_codec::ReadEnum(in, OrEnqueueMark::kHasStartedJob, &mark) ||
+      mark < OrEnqueueMark::kUnused || !in->Skip(in->remaining(), &step->or_enqueue)) {
     return false;
   }
+  step->has_started_job = mark == OrEnqueueMark::kHasStartedJob;
+  const absl::StatusOr<AddressedJob> job = DecodeAddressedJob(step->or_enqueue);
+  return job.ok() && job->role == JobRole::kPlain;
+}
+
+bool ReadReceivedIds(ByteReader* in, StepView* step) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, kReceivedIdsMax, 1, &count)) return false;
   step->received_ids.resize(count);
   return std::ranges::all_of(step->received_ids,
                              [in](std::string_view& id) { return ReadMessageId(in, &id); });
@@ -73,8 +83,14 @@ void PutStepTail(std::string* out, const StepView& step) {
     out->append(*step.kept);
   } else if (step.kind == StepKind::kMessage) {
     PutBytes(out, step.message_id);
-  } else if (step.kind == StepKind::kRestart) {
-    field_codec::PutEach(out, uint64_t{step.restarts}, uint64_t{step.received_ids.size()});
+    if (step.or_enqueue.empty()) return;
+    field_codec::PutEnum(
+        out, step.has_started_job ? OrEnqueueMark::kHasStartedJob : OrEnqueueMark::kUnused);
+    out->append(step.or_enqueue);
+  } else if (step.kind == StepKind::kRestart ||
+             (step.kind == StepKind::kNote && !step.received_ids.empty())) {
+    if (step.kind == StepKind::kRestart) field_codec::Put(out, uint64_t{step.restarts});
+    field_codec::Put(out, uint64_t{step.received_ids.size()});
     for (const std::string_view id : step.received_ids) PutBytes(out, id);
   } else if (step.kind == StepKind::kOnAbort) {
     PutBytes(out, step.digest);
@@ -95,8 +111,10 @@ bool ReadStep(ByteReader* in, StepView* step) {
     case StepKind::kFired:
     case StepKind::kChoice:
     case StepKind::kCancel:
-    case StepKind::kNote:
       return ReadStepResult(in, &step->result);
+    case StepKind::kNote:
+      return ReadStepResult(in, &step->result) &&
+             (in->remaining() == 0 || (ReadReceivedIds(in, step) && !step->received_ids.empty()));
     case StepKind::kCall:
       return in->Bytes(&step->queue) && IsValidQueueName(step->queue) && in->Bytes(&step->digest) &&
              step->digest.size() <= kStepDigestBytesMax;
@@ -106,9 +124,11 @@ bool ReadStep(ByteReader* in, StepView* step) {
              IsEndingOfStep(step->ending) && ReadStepResult(in, &step->result) &&
              field_codec::ReadFailureText(in, &step->failure) && ReadKeptSteps(in, step);
     case StepKind::kMessage:
-      return ReadStepResult(in, &step->result) && ReadMessageId(in, &step->message_id);
+      return ReadStepResult(in, &step->result) && ReadMessageId(in, &step->message_id) &&
+             ReadOrEnqueue(in, step);
     case StepKind::kRestart:
-      return ReadRestartStep(in, step);
+      return ReadStepResult(in, &step->result) && field_codec::Read(in, &step->restarts) &&
+             ReadReceivedIds(in, step);
     case StepKind::kOnAbort:
       return ReadOnAbortStep(in, step);
     case StepKind::kSleep:

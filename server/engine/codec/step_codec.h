@@ -25,6 +25,8 @@ inline constexpr size_t kStepDigestBytesMax = 64;
 inline constexpr size_t kMessageIdBytesMax = 200;
 inline constexpr size_t kReceivedIdsMax = 1000;
 inline constexpr size_t kCleanupBytesMax = 64 << 10;
+// The first row of a successor. Its result is the id of the job that had its messages.
+inline constexpr std::string_view kPredecessorNote = "predecessor";
 
 constexpr bool HasStepResult(StepKind kind) {
   return kind != StepKind::kCall && kind != StepKind::kSleep && kind != StepKind::kReset &&
@@ -48,11 +50,13 @@ struct StepView {
   LogTime time = {};                                // only from DecodeStepRow
   std::string_view message_id = {};                 // kMessage
   uint32_t restarts = 0;                            // kRestart
-  std::vector<std::string_view> received_ids = {};  // kRestart
+  std::vector<std::string_view> received_ids = {};  // kRestart, kNote
   // kOnAbort, which also has a digest: an encoded AddressedJob. Decoding sets `queue` from it.
   std::string_view cleanup = {};
   // kEnd: the child's rows, laid out as in FORMAT.md. Empty: they were too large to keep.
   std::optional<std::string_view> kept = std::nullopt;
+  std::string_view or_enqueue = {};  // kMessage: an encoded AddressedJob. Empty: none
+  bool has_started_job = false;      // with that; see OrEnqueueMark
 
   bool operator==(const StepView&) const = default;
 };

@@ -231,6 +231,9 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
     if (is_new(0)) keep(outcome.items[0].job, tick->payload);
   } else if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
     keep_follow_ups(complete->follow_ups, 1);
+    if (const size_t last = 1 + complete->follow_ups.size(); is_new(last)) {
+      keep(outcome.items[last].job, complete->successor.value().job.payload);
+    }
   } else if (const auto* pushed = std::get_if<SettlePushCommand>(&body)) {
     keep_follow_ups(pushed->follow_ups, 1);
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {

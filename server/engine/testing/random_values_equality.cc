@@ -200,7 +200,10 @@ bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
   return SameFields(a.held, b.held) && a.mode == b.mode && a.delay == b.delay &&
          a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups) && a.result == b.result &&
          a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps &&
-         a.wait == b.wait && a.unread == b.unread && a.progress == b.progress;
+         a.wait == b.wait && a.unread == b.unread && a.progress == b.progress &&
+         a.successor.has_value() == b.successor.has_value() &&
+         (!a.successor.has_value() || (a.successor->job.bytes == b.successor->job.bytes &&
+                                       a.successor->steps == b.successor->steps));
 }
 bool SameBody(const CancelChildrenCommand& a, const CancelChildrenCommand& b) {
   return a.parents == b.parents && a.waits == b.waits && SameLists(a.follow_ups, b.follow_ups);

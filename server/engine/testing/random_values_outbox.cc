@@ -170,6 +170,7 @@ CompleteCommand RandomValues::Complete() {
   if (prng_.Chance(2, 3)) return complete;
   complete.seen_steps = Number32();
   if (prng_.Chance(1, 3)) complete.unread = Number32();
+  if (prng_.Chance(1, 4)) complete.successor = SuccessorJob{Addressed(), {EncodedStep()}};
   if (prng_.Chance(1, 3)) complete.progress = ProgressView{500, Bytes(9)};
   if (prng_.Chance(1, 2)) {
     complete.wait = SuspensionWait{Number32(), Number32(), Number32(), Time()};

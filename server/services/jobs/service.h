@@ -48,6 +48,7 @@ struct CallEnvironment {
   SettleWarnings* settle_warnings = nullptr;
 
   bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
+  bool AllowsUnreadRows() const { return level == nullptr || *level >= kLevelOfSuccessors.value(); }
   bool Has(FeatureLevel wanted) const { return level == nullptr || *level >= wanted.value(); }
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/child_search.h"
 #include "server/api/message_filter.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
@@ -119,7 +120,7 @@ void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
                            v1::PeekResponse* response) {
   Query query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
-  EngineOf(call)->Ask(std::move(query), [this, call, request, response](JobResult result) {
+  const auto answer = [this, call, request, response](JobResult result) {
     if (request->has_key() && result.code == OutcomeCode::kJobNotFound) {
       return call->Finish(UnknownKeyFailure(request->key()).ToGrpc());
     }
@@ -128,7 +129,16 @@ void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
     result.jobs.resize(1);
     AnswerWithJobs(call, *request, result, PartsOf(request->view()), environment_,
                    [response] { return response->mutable_job(); });
-  });
+  };
+  if (request->key().parent_id() == 0 || request->stale()) {
+    return EngineOf(call)->Ask(std::move(query), answer);
+  }
+  const auto child = std::make_shared<SoughtChild>(SoughtChild{.key = request->key()});
+  AwaitChild(environment_.engine, call->loop(), child.get(),
+             [engine = EngineOf(call), child, query, answer]() mutable {
+               std::get<JobKeyQuery>(query).dedup_key = DedupKeyOf(child->key);
+               engine->Ask(std::move(query), answer);
+             });
 }
 
 void HoldfastService::ListSteps(rpc::Call* call, const v1::ListStepsRequest* request,

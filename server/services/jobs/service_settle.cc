@@ -2,6 +2,7 @@
 #include <variant>
 
 #include "server/api/call_warnings.h"
+#include "server/api/child_search.h"
 #include "server/api/message_complete.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
@@ -168,13 +169,18 @@ void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* r
                           FillJobResults(outcome, response);
                         });
   }
-  DeleteByKey(
-      EngineOf(call), {"DeleteJobs", &request->key(), request->request_id()}, std::move(command),
-      [this, call, request, response](const ExecuteResult& result) {
-        cancels_.Note(result.outcome);
-        FinishKeyDelete(call, request->key(), result, response);
-      },
-      ClientOf(call));
+  const auto child = std::make_shared<SoughtChild>(SoughtChild{.key = request->key()});
+  const auto answer = [this, call, request, response, child](const ExecuteResult& result) {
+    cancels_.Note(result.outcome);
+    FinishKeyDelete(call, request->key(), result, response);
+  };
+  const auto cancel = [engine = EngineOf(call), request, child, command, answer,
+                       client = ClientOf(call)] {
+    DeleteByKey(engine, {"DeleteJobs", &child->key, request->request_id()}, command, answer,
+                client);
+  };
+  if (request->key().parent_id() == 0) return cancel();
+  AwaitChild(environment_.engine, call->loop(), child.get(), cancel);
 }
 
 }  // namespace holdfast

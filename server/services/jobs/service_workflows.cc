@@ -2,6 +2,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <variant>
 
 #include "server/api/call_warnings.h"
 #include "server/api/child_search.h"
@@ -47,13 +49,15 @@ void ExplainMissingChild(ChildCall state, Failure* failure) {
 void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest* request,
                                   v1::SendMessageResponse* response) {
   Command command;
-  EncodedParts parts;
+  const auto parts = std::make_shared<EncodedParts>();
   if (const Violation violation =
-          ToCommand(*request, environment_.body_bytes_max, &parts, &command)) {
+          ToCommand(*request, environment_.body_bytes_max, parts.get(), &command)) {
     return Refuse(call, *violation);
   }
-  const auto answer = [call, request, response](const ExecuteResult& result) {
+  const auto child = std::make_shared<SoughtChild>(SoughtChild{.key = request->key()});
+  const auto answer = [call, request, response, child](const ExecuteResult& result) {
     if (auto failure = FailureOfNamedJob(*request, result)) {
+      ExplainMissingChild(child->call, &*failure);
       if (failure->answer == &AnswerFor(OutcomeCode::kGroupFull)) {
         failure = ItemFailure(result.outcome, result.outcome.items.front(),
                               request->or_enqueue().group());
@@ -65,7 +69,15 @@ void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest*
     response->set_replayed(result.outcome.replayed);
     call->Finish(grpc::Status::OK);
   };
-  EngineOf(call)->Execute(command, answer, ClientOf(call));
+  Engine* const engine = EngineOf(call);
+  if (request->key().parent_id() == 0) return engine->Execute(command, answer, ClientOf(call));
+  const auto send = [engine, command, parts, child, answer, client = ClientOf(call)] {
+    const std::string key = DedupKeyOf(child->key);
+    Command to_child = command;
+    std::get<SendCommand>(to_child.body).key = key;
+    engine->Execute(to_child, answer, client);
+  };
+  AwaitChild(environment_.engine, call->loop(), child.get(), send);
 }
 
 void HoldfastService::FinishJob(rpc::Call* call, const v1::FinishJobRequest* request,

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/shell_command.h"
 #include "queue/model/job.h"
+#include "queue/model/job_note.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/services/why/transit_causes.h"
@@ -78,6 +79,13 @@ WaitCause CauseOfMessage(const WaitFacts& facts) {
       .job = job.id};
   for (const std::string& name : names) {
     absl::StrAppend(&cause.message, &name == &names.front() ? "" : " or ", ShellWord(name));
+  }
+  if (!HasRoomForMessage(job, kResultBytesMax)) {
+    absl::StrAppend(&cause.message,
+                    ", but its steps are at their limit, so senders can get TOO_MANY_MESSAGES");
+    cause.needs_action = true;
+    cause.remedy = {RetrySuspendedCommand(facts.queue_name, {&job.id, 1}),
+                    "First deploy a handler that restarts the job before it waits again."};
   }
   // This is how a misspelled name shows.
   if (job.flow.unread_messages > 0) {

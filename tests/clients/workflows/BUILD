@@ -5,6 +5,7 @@ filegroup(
     srcs = [
         "compare.py",
         "generator.py",
+        "lives.py",
         "model.py",
         "trial.py",
         "//tests/harness:python",

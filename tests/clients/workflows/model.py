@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 Op = dict[str, Any]
 Branch = Generator["Future", None, str]
+_READS = {None: "", "log": "", "status": ":402", "body": ":empty"}
 
 
 class Message(NamedTuple):
@@ -208,7 +209,7 @@ class _Job:
                     try:
                         last = yield from run(op["body"], last, catches=True)
                     except _Failure as failure:
-                        last = yield from run(op["catch"], str(failure))
+                        last = yield from run(op["catch"], f"{failure}{_READS[op.get('reads')]}")
                 case "if":
                     last = yield from run(op["then" if last == op["equals"] else "else"], last)
                 case "all":

@@ -33,6 +33,8 @@ class Trial:
         self._effects: dict[str, list[Effect]] = collections.defaultdict(list)
         self._output, self._log = node.folder / "effects", node.folder / "interpreters.log"
         self._bytes_read = 0
+        self._versions = node.folder / "versions"
+        self.set_versions("2")
         node.cli("queue", "set", QUEUE, "--backoff-min=0", "--max-attempts=20",
                  "--default-lease=10m")
 
@@ -42,6 +44,21 @@ class Trial:
                                          {"Content-Type": "application/json"})
         assert status in (200, tolerated), (method, body)
         return dict(json.loads(body))
+
+    def set_versions(self, digits: str) -> None:
+        """From now on, each run of a handler is the code of one of these versions."""
+        self._versions.with_suffix(".new").write_text(digits)
+        self._versions.with_suffix(".new").replace(self._versions)
+
+    def peek(self, job_id: str) -> Json:
+        return dict(self.call("Peek", job_id=job_id, view="FULL", with_finished=True)["job"])
+
+    def lines(self, path: str) -> list[str]:
+        """The collected effects of a root and its descendants, in their order."""
+        return [effect.line for effect in self._effects[path]]
+
+    def has_logged(self, text: str) -> bool:
+        return text in self._log.read_text(errors="replace")
 
     def counts(self) -> dict[str, int]:
         counts = self.call("GetQueue", name=QUEUE)["counts"]
@@ -53,7 +70,8 @@ class Trial:
         with self._output.open("ab") as output, self._log.open("ab") as log:
             process = subprocess.Popen(
                 [*map(str, command), self.node.address, QUEUE], stdin=subprocess.DEVNULL,
-                stdout=output, stderr=log)
+                stdout=output, stderr=log,
+                env={**os.environ, "INTERPRETER_VERSIONS": str(self._versions)})
         self._workers.append(process)
         try:
             self._await_workers()
@@ -81,7 +99,7 @@ class Trial:
 
     def enqueue(self, workflows: Sequence[Workflow]) -> None:
         bodies = (json.dumps({"id": one.path, "last": "", "body": one.body}) for one in workflows)
-        jobs = [{"body": _encoded(body), "keep_finished": "864000s"} for body in bodies]
+        jobs = [{"body": encoded(body), "keep_finished": "864000s"} for body in bodies]
         results = self.call("Enqueue", queue=QUEUE, jobs=jobs)["results"]
         for workflow, result in zip(workflows, results, strict=True):
             self._job_ids[workflow.path] = result["job_id"]
@@ -89,7 +107,7 @@ class Trial:
     def send_messages(self, workflow: Workflow, hour: int) -> None:
         """Sends each twice, with one message id. The workflow may already have ended."""
         for message in [one for one in workflow.messages if one.hour == hour] * 2:
-            data = {"value": _encoded(json.dumps(message.data)), "format": "JSON"}
+            data = {"value": encoded(json.dumps(message.data)), "format": "JSON"}
             self.call("SendMessage", tolerated=404, job_id=self._job_ids[workflow.path],
                       name=message.name, message_id=message.data, data=data)
 
@@ -113,8 +131,7 @@ class Trial:
         return found
 
     def _ending(self, workflow: Workflow) -> str:
-        job = self.call("Peek", job_id=self._job_ids[workflow.path], view="FULL",
-                        with_finished=True)["job"]
+        job = self.peek(self._job_ids[workflow.path])
         if "result" not in job.get("end", {}):
             return f"is in {job['state']} after {str(job['failure_records'][-1:])[:600]}"
         result = job["end"]["result"]
@@ -127,7 +144,7 @@ class Trial:
         return self.node.cli("jobs", "tree", self._job_ids[workflow.path]).stdout
 
 
-def _encoded(text: str) -> str:
+def encoded(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
@@ -166,4 +183,7 @@ class TimedTrial(Trial):
                 self.send_messages(workflow, hour)
             self.settle()
             self.collect_effects(hour)
-            self._clock(f"advance {_HOUR // datetime.timedelta(microseconds=1)}")
+            self.advance_hour()
+
+    def advance_hour(self) -> None:
+        self._clock(f"advance {_HOUR // datetime.timedelta(microseconds=1)}")

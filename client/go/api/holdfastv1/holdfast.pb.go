@@ -616,8 +616,8 @@ type KickJobsRequest struct {
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,3,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// Only with one job: failed steps or calls that run again, although the handler has acted on
-	// their failure. "CALL/STEP" names a step of a failed child. A name that has never failed is
-	// rejected. 0..100. Requires feature level 8.
+	// their failure. "CALL/STEP" names a step of a failed child. "patched:NAME" forgets a patch.
+	// Any other name that has never failed is rejected. 0..100. Requires feature level 8.
 	Steps         []string `protobuf:"bytes,4,rep,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1113,9 +1113,12 @@ type Job struct {
 	PendingUntil *timestamppb.Timestamp `protobuf:"bytes,52,opt,name=pending_until,json=pendingUntil,proto3" json:"pending_until,omitempty"`
 	// The log of the current attempt. Set only by Peek with `with_log` while the job is RESERVED, if
 	// its worker has sent one and the node that got it responds and remembers it.
-	Log           *JobLog `protobuf:"bytes,53,opt,name=log,proto3" json:"log,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Log *JobLog `protobuf:"bytes,53,opt,name=log,proto3" json:"log,omitempty"`
+	// Only in Reserve and Work, with knows_waits. True: the cluster has feature level 9, so the
+	// worker may use CompleteRequest.unread_rows.
+	AllowsUnreadRows bool `protobuf:"varint,54,opt,name=allows_unread_rows,json=allowsUnreadRows,proto3" json:"allows_unread_rows,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -1519,6 +1522,13 @@ func (x *Job) GetLog() *JobLog {
 	return nil
 }
 
+func (x *Job) GetAllowsUnreadRows() bool {
+	if x != nil {
+		return x.AllowsUnreadRows
+	}
+	return false
+}
+
 // The end of a running job's log; see TouchRequest.log. Set by the server.
 type JobLog struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1612,7 +1622,8 @@ type Step struct {
 	MessageId string `protobuf:"bytes,14,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
 	// With RESTART: how often the job has restarted, including this time. > 0.
 	Restarts uint32 `protobuf:"varint,15,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	// With RESTART: the ids of the latest messages that the job has received. 0..1000.
+	// With RESTART: the ids of the latest messages that the job has received. 0..1000. With the NOTE
+	// "predecessor", which only the server writes: those of the job whose messages follow.
 	ReceivedIds []string `protobuf:"bytes,16,rep,name=received_ids,json=receivedIds,proto3" json:"received_ids,omitempty"`
 	// Required with ON_ABORT: the job to enqueue, at most 64 KiB. A worker may also set `digest`.
 	// Responses have only that and `queue`.
@@ -3389,7 +3400,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xe7\x12\n" +
+	"\t_priority\"\x95\x13\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -3455,7 +3466,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"wake_after\x182 \x01(\rR\twakeAfter\x12'\n" +
 	"\x0funread_messages\x183 \x01(\rR\x0eunreadMessages\x12?\n" +
 	"\rpending_until\x184 \x01(\v2\x1a.google.protobuf.TimestampR\fpendingUntil\x12%\n" +
-	"\x03log\x185 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\x1a=\n" +
+	"\x03log\x185 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\x12,\n" +
+	"\x12allows_unread_rows\x186 \x01(\bR\x10allowsUnreadRows\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"L\n" +

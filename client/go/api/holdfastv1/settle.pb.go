@@ -961,8 +961,13 @@ type CompleteRequest struct {
 	// them, and for a DELETE with a count above 0. Unset: the count stays, and a DELETE is not
 	// checked. Requires feature level 8.
 	UnreadMessages *uint32 `protobuf:"varint,17,opt,name=unread_messages,json=unreadMessages,proto3,oneof" json:"unread_messages,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Only with a restart or DELETE: the numbers of the unread MESSAGE rows, ascending, from 0 and
+	// below `seen_steps`. They replace `unread_messages`. A restart keeps these rows, so `steps` must
+	// have no MESSAGE. With DELETE, those that were sent with or_enqueue move to a new job. Empty: a
+	// restart keeps only its `steps`, and DELETE drops all. Requires Job.allows_unread_rows.
+	UnreadRows    []uint32 `protobuf:"varint,18,rep,packed,name=unread_rows,json=unreadRows,proto3" json:"unread_rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CompleteRequest) Reset() {
@@ -1112,6 +1117,13 @@ func (x *CompleteRequest) GetUnreadMessages() uint32 {
 		return *x.UnreadMessages
 	}
 	return 0
+}
+
+func (x *CompleteRequest) GetUnreadRows() []uint32 {
+	if x != nil {
+		return x.UnreadRows
+	}
+	return nil
 }
 
 // The events that end a suspension. The first one counts. A TIMER row in the same request is such
@@ -1858,7 +1870,8 @@ type SendMessageRequest struct {
 	// The handler receives only the first message with this id. 0..200 bytes. Empty: none.
 	MessageId string `protobuf:"bytes,5,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
 	// Only with key.dedup_key: if that key is free, this job takes it and gets the message. Its
-	// dedup_scope defaults to DONE, and it replaces no job. Unset: the job must exist.
+	// dedup_scope defaults to DONE, and it replaces no job. It is also added if the key's job ends as
+	// done without receiving the message; see CompleteRequest.unread_rows. Unset: the job must exist.
 	OrEnqueue *JobSpec `protobuf:"bytes,6,opt,name=or_enqueue,json=orEnqueue,proto3" json:"or_enqueue,omitempty"`
 	// See holdfast.proto on request ids. Set by the client. Empty: none.
 	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -2089,7 +2102,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\n" +
 	"ready_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\treadyTime\x12B\n" +
 	"\x0flease_remaining\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x0eleaseRemaining\x12)\n" +
-	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xad\x06\n" +
+	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xce\x06\n" +
 	"\x0fCompleteRequest\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12-\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x19.holdfast.v1.CompleteModeR\x04mode\x124\n" +
@@ -2111,7 +2124,9 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x04wait\x18\x0e \x01(\v2\x11.holdfast.v1.WaitR\x04wait\x12-\n" +
 	"\x06cancel\x18\x0f \x03(\v2\x15.holdfast.v1.ChildRefR\x06cancel\x124\n" +
 	"\bprogress\x18\x10 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12,\n" +
-	"\x0funread_messages\x18\x11 \x01(\rH\x00R\x0eunreadMessages\x88\x01\x01B\x12\n" +
+	"\x0funread_messages\x18\x11 \x01(\rH\x00R\x0eunreadMessages\x88\x01\x01\x12\x1f\n" +
+	"\vunread_rows\x18\x12 \x03(\rR\n" +
+	"unreadRowsB\x12\n" +
 	"\x10_unread_messages\"p\n" +
 	"\x04Wait\x12#\n" +
 	"\ropen_children\x18\x01 \x01(\rR\fopenChildren\x12\x1d\n" +

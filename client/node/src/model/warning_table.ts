@@ -34,6 +34,20 @@ export const WARNING_KINDS = {
       "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, " +
       "or let the cleanup undo only its own job's work.",
   },
+  buried_key_taken: {
+    fromServer: true,
+    rejectable: true,
+    text: "A buried workflow had this dedup key. The new job takes it, and gets all further" +
+      " messages for that key. To continue the buried workflow instead, cancel the new " +
+      "job, and then kick the old one.",
+  },
+  kicked_without_key: {
+    fromServer: true,
+    rejectable: true,
+    text: "A newer job has this workflow's dedup key. Both jobs will run, and messages for " +
+      "that key reach only the newer one. Cancel one of them. If you cancel the newer " +
+      "job before the kick, the old one gets its key back.",
+  },
   dedup_window_ended: {
     fromServer: true,
     rejectable: true,
@@ -433,9 +447,8 @@ export const WARNING_KINDS = {
   step_error_not_rebuilt: {
     fromServer: false,
     rejectable: false,
-    text: "A replay could not fully rebuild a step's error, and the handler took another " +
-      "path. That step now runs again in each replay until it succeeds. Catch the error" +
-      " inside the step, and return a value that describes it.",
+    text: "A step's error is not stored, so that step runs again in each replay until it " +
+      "succeeds. Catch the error inside the step, and return a value that describes it.",
   },
   branch_out_of_step: {
     fromServer: false,
@@ -500,17 +513,52 @@ export const WARNING_KINDS = {
     text: "An earlier receive is still waiting, and will take the next message even if it " +
       "has lost a race. Race a receive with job.first, give it a timeout, or cancel it.",
   },
-  messages_unread: {
+  send_outside_step: {
     fromServer: false,
     rejectable: false,
+    text: "The handler sends a message outside a step and then waits, so each replay sends " +
+      "it again. Send the message in a step, or give it a message id.",
+  },
+  replay_left_path: {
+    fromServer: false,
+    rejectable: false,
+    text: "A replay has passed over a finished step or call, and has run another in its " +
+      "place. Both have taken effect. Read flags, clocks and databases inside a step. " +
+      "If a deployment has replaced the step, put the change under patched.",
+  },
+  patch_skipped: {
+    fromServer: false,
+    rejectable: false,
+    text: "The job has entered a patch that this code does not reach, so it waits for " +
+      "another worker. After an hour, it is buried. Finish the deployment. Put a new " +
+      "step that precedes a patch under a patch too.",
+  },
+  steps_near_limit: {
+    fromServer: true,
+    rejectable: false,
+    text: "A workflow that receives messages has used half of the room for its steps. At " +
+      "three quarters, its senders get TOO_MANY_MESSAGES. Restart the job after each " +
+      "round.",
+  },
+  runtime_probe_failed: {
+    fromServer: false,
+    rejectable: false,
+    text: "The library cannot inspect this version of its runtime or framework. In case of " +
+      "doubt, it keeps the work and repeats no step whose failure may have been " +
+      "handled. Upgrade the library, and report the versions if the warning stays.",
+  },
+  messages_unread: {
+    fromServer: true,
+    rejectable: false,
     text: "A handler has returned with unread messages, which are dropped with its job. If " +
-      "every message counts, restart the job instead of returning.",
+      "every message counts, send it with or_enqueue, and let the handler receive its " +
+      "name.",
   },
   on_abort_replaced: {
     fromServer: false,
     rejectable: false,
-    text: "A job has only one cleanup, so the earlier one will not run. Let the last " +
-      "cleanup undo everything, or give each part to a child with its own cleanup.",
+    text: "A job has only one cleanup, so the earlier one will not run. Let each new " +
+      "cleanup also undo the work of the earlier ones.",
   },
   suspension_skips_finally: {
     fromServer: false,

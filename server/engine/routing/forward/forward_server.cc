@@ -46,7 +46,8 @@ bool AreWhole(const DecodedCommand& decoded) {
   } else if (const auto* tick = std::get_if<TickCommand>(&body)) {
     return !tick->job.has_value() || PayloadDigest(tick->payload) == tick->job->payload_digest;
   } else if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
-    return std::all_of(complete->follow_ups.begin(), complete->follow_ups.end(), IsWholeJob);
+    return std::all_of(complete->follow_ups.begin(), complete->follow_ups.end(), IsWholeJob) &&
+           (!complete->successor.has_value() || IsWholeJob(complete->successor->job));
   } else if (const auto* pushed = std::get_if<SettlePushCommand>(&body)) {
     return std::all_of(pushed->follow_ups.begin(), pushed->follow_ups.end(), IsWholeJob);
   } else if (const auto* send = std::get_if<SendCommand>(&body)) {

@@ -20,6 +20,14 @@ enum WarningKind {
       "An aborted workflow with this dedup key has not added its on_abort job yet, so "
           + "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
           + "or let the cleanup undo only its own job's work."),
+  BURIED_KEY_TAKEN("buried_key_taken", true, true,
+      "A buried workflow had this dedup key. The new job takes it, and gets all further"
+          + " messages for that key. To continue the buried workflow instead, cancel the new "
+          + "job, and then kick the old one."),
+  KICKED_WITHOUT_KEY("kicked_without_key", true, true,
+      "A newer job has this workflow's dedup key. Both jobs will run, and messages for "
+          + "that key reach only the newer one. Cancel one of them. If you cancel the newer "
+          + "job before the kick, the old one gets its key back."),
   DEDUP_WINDOW_ENDED("dedup_window_ended", true, true,
       "An earlier job with this dedup key still waits, but its window has ended, so "
           + "both will run. To keep one job, use the dedup scope done. If you want both, set "
@@ -237,9 +245,8 @@ enum WarningKind {
           + "it again. Register the class with the library. In Python, define it at the top "
           + "level of a module."),
   STEP_ERROR_NOT_REBUILT("step_error_not_rebuilt", false, false,
-      "A replay could not fully rebuild a step's error, and the handler took another "
-          + "path. That step now runs again in each replay until it succeeds. Catch the error"
-          + " inside the step, and return a value that describes it."),
+      "A step's error is not stored, so that step runs again in each replay until it "
+          + "succeeds. Catch the error inside the step, and return a value that describes it."),
   BRANCH_OUT_OF_STEP("branch_out_of_step", false, false,
       "A goroutine or thread of a workflow went on after the suspension, or still "
           + "waited when the handler returned. Its work can start late, and a replay can take"
@@ -276,12 +283,32 @@ enum WarningKind {
   RECEIVE_STILL_WAITING("receive_still_waiting", false, false,
       "An earlier receive is still waiting, and will take the next message even if it "
           + "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."),
-  MESSAGES_UNREAD("messages_unread", false, false,
+  SEND_OUTSIDE_STEP("send_outside_step", false, false,
+      "The handler sends a message outside a step and then waits, so each replay sends "
+          + "it again. Send the message in a step, or give it a message id."),
+  REPLAY_LEFT_PATH("replay_left_path", false, false,
+      "A replay has passed over a finished step or call, and has run another in its "
+          + "place. Both have taken effect. Read flags, clocks and databases inside a step. "
+          + "If a deployment has replaced the step, put the change under patched."),
+  PATCH_SKIPPED("patch_skipped", false, false,
+      "The job has entered a patch that this code does not reach, so it waits for "
+          + "another worker. After an hour, it is buried. Finish the deployment. Put a new "
+          + "step that precedes a patch under a patch too."),
+  STEPS_NEAR_LIMIT("steps_near_limit", true, false,
+      "A workflow that receives messages has used half of the room for its steps. At "
+          + "three quarters, its senders get TOO_MANY_MESSAGES. Restart the job after each "
+          + "round."),
+  RUNTIME_PROBE_FAILED("runtime_probe_failed", false, false,
+      "The library cannot inspect this version of its runtime or framework. In case of "
+          + "doubt, it keeps the work and repeats no step whose failure may have been "
+          + "handled. Upgrade the library, and report the versions if the warning stays."),
+  MESSAGES_UNREAD("messages_unread", true, false,
       "A handler has returned with unread messages, which are dropped with its job. If "
-          + "every message counts, restart the job instead of returning."),
+          + "every message counts, send it with or_enqueue, and let the handler receive its "
+          + "name."),
   ON_ABORT_REPLACED("on_abort_replaced", false, false,
-      "A job has only one cleanup, so the earlier one will not run. Let the last "
-          + "cleanup undo everything, or give each part to a child with its own cleanup."),
+      "A job has only one cleanup, so the earlier one will not run. Let each new "
+          + "cleanup also undo the work of the earlier ones."),
   SUSPENSION_SKIPS_FINALLY("suspension_skips_finally", false, false,
       "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
           + "hold a lock or a connection that this handler needs. Release it with job.defer, "
