@@ -166,8 +166,10 @@ class Findings:
 
 def _versions(seed: int, hour: int) -> str:
     """Odd waves remove the call of a finished patch. Even ones deploy it and roll it back."""
-    choices = ("2", "23", "3") if seed % 2 else ("1", "2", "12")
-    return random.Random(f"{seed} {hour}").choice(choices) if hour < _TROUBLED_HOURS else "2"
+    if seed % 2:
+        return "2" if hour < 3 else "3"
+    choices = ("1", "2", "12") if hour < _TROUBLED_HOURS else ("2",)
+    return random.Random(f"{seed} {hour}").choice(choices)
 
 
 def _play(trial: TimedTrial, wave: int, lives: Sequence[_Life]) -> None:
