@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"math/rand/v2"
+	"os"
 	"slices"
 
 	"holdfast.example/holdfast"
@@ -24,6 +26,18 @@ func init() {
 	}
 	moreOps["restart"] = func(r *run, o op, last string) (string, error) {
 		return "", holdfast.Restart(r.ctx, r.job, program{r.job.Data.ID, last, o.list("body")})
+	}
+	moreOps["patched"] = (*run).patched
+	moreOps["on_abort"] = func(r *run, o op, last string) (string, error) {
+		cleanup := program{r.job.Data.ID + "/cleanup", last, o.list("body")}
+		return last, holdfast.OnAbort(r.ctx, r.job, r.job.Queue, cleanup)
+	}
+	pickVersion = func() byte {
+		digits, err := os.ReadFile(os.Getenv("INTERPRETER_VERSIONS"))
+		if err != nil {
+			return '2'
+		}
+		return digits[rand.N(len(digits))]
 	}
 	optionsOf = func(o op) (options []holdfast.CallOption) {
 		if o["timeout"] != nil {
@@ -53,4 +67,17 @@ func (r *run) first(o op, _ string) (string, error) {
 		return "", err
 	}
 	return o.list("handles")[slices.Index(futures, winner)].(string), nil
+}
+
+func (r *run) patched(o op, last string) (_ string, err error) {
+	isNew := r.version == '3'
+	if r.version == '2' {
+		if isNew, err = holdfast.Patched(r.ctx, r.job, o.text("name")); err != nil {
+			return "", err
+		}
+	}
+	if isNew {
+		return r.block(o.list("then"), last)
+	}
+	return r.block(o.list("else"), last)
 }

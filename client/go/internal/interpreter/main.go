@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,34 @@ func (o op) list(key string) block  { list, _ := o[key].(block); return list }
 func (o op) hours(key string) time.Duration { return time.Duration(o.number(key)) * time.Hour }
 
 // Declined is the error of a step.
-type Declined struct{ Step string }
+type Declined struct {
+	Step     string
+	Status   int
+	Response *response // A replay lacks it.
+}
+
+type response struct{ Body string }
+
+func declined(o op) *Declined {
+	err := &Declined{Step: o.text("name"), Status: o.number("status")}
+	if err.Status != 0 {
+		err.Response = &response{"empty"}
+	}
+	return err
+}
+
+// read returns what a try appends to the name of the step.
+func (e *Declined) read(part string) string {
+	switch part {
+	case "status":
+		return fmt.Sprint(":", e.Status)
+	case "body":
+		return ":" + cmp.Or(e.Response, &response{}).Body
+	case "log":
+		_ = fmt.Sprintf("%v %+v %#v", e, e, e)
+	}
+	return ""
+}
 
 func (e *Declined) Error() string { return e.Step }
 
@@ -48,20 +76,24 @@ type run struct {
 	ctx     context.Context
 	job     *holdfast.Job[program]
 	handles sync.Map
+	version byte // Of the code, as a digit.
 }
 
 type stepFunc = func(context.Context) (string, error)
 
 // events.go extends these.
 var (
-	sources   = map[string]func(*run, op, string) handle{"call": (*run).call, "map": (*run).mapAll}
-	moreOps   = map[string]func(*run, op, string) (string, error){}
-	optionsOf = func(op) []holdfast.CallOption { return nil }
-	isTimeout = func(error) bool { return false }
-	step      = func(r *run, o op, fn stepFunc) (string, error) {
+	sources     = map[string]func(*run, op, string) handle{"call": (*run).call, "map": (*run).mapAll}
+	moreOps     = map[string]func(*run, op, string) (string, error){}
+	optionsOf   = func(op) []holdfast.CallOption { return nil }
+	isTimeout   = func(error) bool { return false }
+	pickVersion = func() byte { return '2' }
+	step        = func(r *run, o op, fn stepFunc) (string, error) {
 		return holdfast.Step(r.ctx, r.job, o.text("name"), fn)
 	}
 )
+
+var client *holdfast.Client
 
 var (
 	counts     = map[string]int{}
@@ -124,8 +156,12 @@ func (r *run) do(o op, last string) (string, error) {
 		return r.handle(o.text("handle")).result()
 	case "step":
 		return step(r, o, func(context.Context) (string, error) {
+			if o["cancels"] == true {
+				_ = client.CancelJob(context.Background(), r.job.ID) // The effects show a failure.
+				time.Sleep(50 * time.Millisecond)
+			}
 			if fmt.Println(r.job.Data.ID, name, last); r.count(name) <= o.number("fails") {
-				return "", &Declined{name}
+				return "", declined(o)
 			}
 			return name + "(" + last + ")", nil
 		})
@@ -144,7 +180,9 @@ func (r *run) do(o op, last string) (string, error) {
 	case "all":
 		return r.all(o.list("branches"), last)
 	case "bury":
-		return "", holdfast.Bury(errors.New("buried"))
+		if name == "" || r.count(name) == 1 {
+			return "", holdfast.Bury(errors.New("buried"))
+		}
 	case "crash":
 		if r.count(name) == 1 {
 			return "", errors.New("crashed")
@@ -160,8 +198,8 @@ func (r *run) do(o op, last string) (string, error) {
 
 func (r *run) try(o op, last string) (string, error) {
 	value, err := r.block(o.list("body"), last)
-	if declined, ok := errors.AsType[*Declined](err); ok {
-		return r.block(o.list("catch"), "declined:"+declined.Step)
+	if failed, ok := errors.AsType[*Declined](err); ok {
+		return r.block(o.list("catch"), "declined:"+failed.Step+failed.read(o.text("reads")))
 	} else if isTimeout(err) {
 		return r.block(o.list("catch"), "timeout")
 	} else if child, ok := errors.AsType[*holdfast.ChildFailed](err); ok {
@@ -182,9 +220,11 @@ func (r *run) all(branches block, last string) (string, error) {
 
 func main() {
 	options := &holdfast.WorkerOptions{Concurrency: 16}
-	worker := holdfast.NewWorker(holdfast.MustConnect(os.Args[1]), options)
+	client = holdfast.MustConnect(os.Args[1])
+	worker := holdfast.NewWorker(client, options)
 	holdfast.Handle(worker, os.Args[2], func(ctx context.Context, job *holdfast.Job[program]) error {
-		result, err := (&run{ctx: ctx, job: job}).block(job.Data.Body, job.Data.Last)
+		r := &run{ctx: ctx, job: job, version: pickVersion()}
+		result, err := r.block(job.Data.Body, job.Data.Last)
 		job.SetResult(result)
 		return err
 	})
