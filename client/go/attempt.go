@@ -32,6 +32,7 @@ func newAttempt(w *Worker, message *pb.Job) *attempt {
 	a.lease = keepLease(w.settler, message, a.interrupt)
 	a.job = newRawJob(a)
 	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
+	a.flow.branches.probe = stackProbe
 	w.leases.add(a.lease)
 	return a
 }

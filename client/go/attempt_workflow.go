@@ -22,6 +22,7 @@ func (a *attempt) loadSteps(ctx context.Context) error {
 	}
 	a.flow.mu.Lock()
 	a.flow.rows.load(rows, a.lease.job.LogMicros)
+	a.flow.patches = guardPatches(a.lease.job, rows, &a.flow.rows)
 	restart := a.flow.rows.restart
 	a.flow.mu.Unlock()
 	if restart != nil {
@@ -92,6 +93,14 @@ func (a *attempt) counts() *pb.Job {
 		return &pb.Job{Queue: a.lease.job.Queue}
 	}
 	return a.lease.job
+}
+
+// delaysCleanup reports whether the end of the lease would start the job's cleanup beside a step.
+func (a *attempt) delaysCleanup() bool {
+	a.flow.mu.Lock()
+	defer a.flow.mu.Unlock()
+	return a.lease.cancelRequested.Load() && a.lease.loss.Load() == nil &&
+		a.flow.running > 0 && a.flow.rows.hasCleanup
 }
 
 // isLast reports whether a failure is known to end the job's retries.

@@ -8,10 +8,7 @@ package holdfast
 // run parks until the step has begun. If it never does, only ErrSuspended has led to it.
 
 import (
-	"bytes"
 	"cmp"
-	"reflect"
-	"runtime"
 	"slices"
 	"time"
 
@@ -20,41 +17,11 @@ import (
 
 const (
 	branchTick     = 10 * time.Millisecond
-	lateTicksMax   = 100  // Of silence, while a noted step has not begun.
+	lateTicksMax   = 100  // Of silence, while a noted step or a patch has not been reached.
 	parkedTicksMax = 3000 // A running step may need a lock that a parked goroutine holds.
 	lateNamesMax   = 1000 // In one note.
 	lateNotesMax   = 100
 )
-
-// A branch identifies a goroutine.
-type branch string
-
-const handlerBranch branch = ""
-
-func currentBranch() branch {
-	if isBelow(runHandler) {
-		return handlerBranch
-	}
-	var header [40]byte // "goroutine 17 [running]:"
-	id, _, _ := bytes.Cut(header[:runtime.Stack(header[:], false)], []byte(" ["))
-	return branch(id)
-}
-
-// runHandler marks the stack of the handler's goroutine.
-//
-//go:noinline
-func runHandler(handler func() error) error { return catch(handler) }
-
-func isBelow(function any) bool {
-	var callers [128]uintptr
-	entry := reflect.ValueOf(function).Pointer()
-	for _, caller := range callers[:runtime.Callers(0, callers[:])] {
-		if f := runtime.FuncForPC(caller - 1); f != nil && f.Entry() == entry {
-			return true
-		}
-	}
-	return false
-}
 
 // branches follows the goroutines of one run. The workflow's lock protects it.
 type branches struct {
@@ -64,15 +31,16 @@ type branches struct {
 	reached  map[string]bool // The noted steps that have begun.
 	late     []string        // The steps for the next note.
 	line     finishLine
+	probe    *branchProbe
 }
 
-// tell returns false if the branch has already got ErrSuspended.
+// tell returns false if the branch is known to have already got ErrSuspended.
 func (b *branches) tell(me branch) bool {
 	if b.told == nil {
 		b.told = map[branch]bool{}
 	}
 	isNew := !b.told[me]
-	b.told[me] = true
+	b.told[me] = me != unknownBranch
 	return isNew
 }
 
@@ -92,12 +60,12 @@ func (w *workflow) block(events ...awaitable) error {
 	if slices.ContainsFunc(events, func(e awaitable) bool { return e.state().dropped }) {
 		return earlier
 	}
-	me := currentBranch()
+	me := w.currentBranch()
 	if !w.branches.told[me] {
 		w.waits = append(w.waits, events...)
 	}
 	isAlone := me == handlerBranch && w.branches.gate == nil && len(w.rows.late) == 0 &&
-		w.branches.line.held == 0
+		w.branches.line.held == 0 && w.skippedPatch(w.waitsAreOld) == ""
 	if w.suspended || isAlone || !w.allowsWaits {
 		w.suspend()
 	} else {
@@ -125,22 +93,31 @@ func (w *workflow) pass(gate chan struct{}) {
 	<-gate
 }
 
+// tick releases mu for a moment.
+func (w *workflow) tick() {
+	w.mu.Unlock()
+	defer w.mu.Lock()
+	time.Sleep(branchTick)
+}
+
 func (w *workflow) suspendWhenQuiet(gate chan struct{}) {
 	b := &w.branches
 	isMissing := func(name string) bool { return !b.reached[name] }
+	expectsBranch := func() bool {
+		return slices.ContainsFunc(w.rows.late, isMissing) || w.skippedPatch(w.waitsAreOld) != ""
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for ticks, quiet := 0, 0; b.gate == gate; ticks++ {
 		if w.stopped() != nil {
 			b.release()
-		} else if quiet > 0 && !slices.ContainsFunc(w.rows.late, isMissing) ||
+		} else if quiet > 0 && !expectsBranch() ||
 			quiet == lateTicksMax || ticks == parkedTicksMax || w.job.supervised.Err() != nil {
+			w.checkPatches(w.waitsAreOld)
 			w.suspend()
 		} else {
 			before := b.activity
-			w.mu.Unlock()
-			time.Sleep(branchTick)
-			w.mu.Lock()
+			w.tick()
 			if quiet++; b.activity != before || w.running+b.line.held > 0 {
 				quiet = 0
 			}
@@ -158,7 +135,7 @@ func (w *workflow) arrive(name string) {
 			b.reached = map[string]bool{}
 		}
 		b.reached[name] = true
-	case !w.suspended || !b.tell(currentBranch()):
+	case !w.suspended || !b.tell(w.currentBranch()):
 	case !w.allowsWaits:
 		w.warn(warnings.WorkflowNeedsUpgrade, "The step %q of a goroutine starts late.", name)
 	case w.sealed || w.rows.lateNotes >= lateNotesMax || slices.Contains(w.rows.late, name):

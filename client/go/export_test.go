@@ -20,3 +20,15 @@ func RenewPendingEvery(c *Client, interval time.Duration) (isRenewing func() boo
 		return c.renewals.open != nil
 	}
 }
+
+// AtLevel8 is a Middleware that makes each job look like one from a cluster below feature level 9.
+func AtLevel8(ctx context.Context, job *RawJob, next func(context.Context) error) error {
+	job.lease.job.AllowsUnreadRows = false
+	return next(ctx)
+}
+
+// WithBrokenProbe is a Middleware under which the stacks of all goroutines begin alike.
+func WithBrokenProbe(ctx context.Context, job *RawJob, next func(context.Context) error) error {
+	job.attempt.flow.branches.probe = newBranchProbe(func() branch { return "goroutine" })
+	return next(ctx)
+}

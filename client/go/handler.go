@@ -59,6 +59,7 @@ func layerOf[T any](codec Codec, handler func(context.Context, *Job[T]) error) l
 		}
 		point := raw.checkpoint()
 		err = runHandler(func() error { return handler(ctx, job) })
+		raw.attempt.flow.endRun(err)
 		return conclude(ctx, raw, ending{err: err}, point)
 	}
 }

@@ -24,7 +24,8 @@ type Message struct {
 	ID   string // The job receives only the first message with this id. Empty: none.
 
 	// OrEnqueue is added, and gets the message, if no job has the DedupKey. It keeps that key until
-	// it is done.
+	// it is done. From feature level 9 on, it is also added if the job with the key is done without
+	// having received the message.
 	OrEnqueue *Item
 }
 
@@ -37,6 +38,8 @@ type Sent struct {
 // Send stores a message with its job, where it stays until the handler asks for it. It returns
 // [ErrNotFound] if the job has ended, and the reason TOO_MANY_MESSAGES at 1,000 unread ones. It
 // needs the permission to enqueue, and feature level 8.
+//
+// In a workflow, send inside a [Step] or set an ID, because each replay would send it again.
 func (c *Client) Send(ctx context.Context, m Message) (_ Sent, err error) {
 	request := &pb.SendMessageRequest{JobId: m.JobID, Name: m.Name, MessageId: m.ID}
 	if m.Queue != "" || m.DedupKey != "" {
@@ -49,6 +52,9 @@ func (c *Client) Send(ctx context.Context, m Message) (_ Sent, err error) {
 		if request.OrEnqueue, err = c.jobSpec(ctx, m.Queue, job.Data, job.Options); err != nil {
 			return Sent{}, err
 		}
+	}
+	if m.ID == "" {
+		noteEffect(ctx, func(effects *repeatedEffects) { effects.message = m.Name })
 	}
 	response, err := c.API().SendMessage(ctx, request)
 	return Sent{response.GetJobId(), response.GetEnqueued()}, err
@@ -185,4 +191,17 @@ func (w *workflow) unread() *uint32 {
 		}
 	}
 	return &count
+}
+
+// serverKeepsUnread reports whether the server carries over and reports the unread messages.
+func (w *workflow) serverKeepsUnread() bool { return w.job.lease.job.AllowsUnreadRows }
+
+// unreadRows returns nil unless the server takes them. The caller holds mu.
+func (w *workflow) unreadRows() (rows []uint32) {
+	for _, message := range w.rows.messages {
+		if !message.taken && w.serverKeepsUnread() {
+			rows = append(rows, uint32(message.at.index))
+		}
+	}
+	return rows
 }

@@ -1,21 +1,19 @@
 package holdfast
 
 import (
-	"slices"
+	"cmp"
 
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-// replayCheck warns of a handler that may depend on what no row stores: the order in which its
-// goroutines end, or the lost parts of an error. All of this file needs the workflow's lock.
+// replayCheck warns of a handler that depends on what no row stores, such as the order in which its
+// goroutines end. All of this file needs the workflow's lock.
 type replayCheck struct {
-	hasBranches bool // A goroutine other than the handler's has got a result.
-	branchEnded bool // It has got the latest result, and the handler has not gone on since.
+	branchEnded bool // A goroutine has got the latest result, and the handler has not gone on since.
+	ranToEnd    bool // The handler has succeeded.
 }
 
-func (c *replayCheck) gotResult(inBranch bool) {
-	c.hasBranches, c.branchEnded = c.hasBranches || inBranch, inBranch
-}
+func (c *replayCheck) gotResult(inBranch bool) { c.branchEnded = inBranch }
 
 // checkRace warns if the handler goes on between the ends of two goroutines, as after a select.
 func (w *workflow) checkRace(name string) {
@@ -29,10 +27,38 @@ func (w *workflow) checkRace(name string) {
 	}
 }
 
-// checkSkippedSteps is for the last run. It stays silent if only new code can have skipped a step.
-func (w *workflow) checkSkippedSteps() {
-	mayDiffer := w.check.hasBranches || slices.ContainsFunc(w.failures, (*seenFailure).isIncomplete)
-	if mayDiffer && w.hasLaterSteps() {
-		w.warn(warnings.ReplayMayDiffer, "Job %d has skipped steps of an earlier run.", w.job.ID)
+// checkOrder warns if the run has passed over a finished step or call, and another has taken its
+// place. Merely adding or removing one is harmless.
+func (w *workflow) checkOrder() {
+	if w.rows.loaded == 0 || len(w.branches.late) > 0 { // A late goroutine has more to replay.
+		return
+	}
+	passed := map[int]string{} // By their first rows.
+	for name, step := range w.rows.steps {
+		if step.hasSucceeded() && !step.isStray() && !w.hasUsed(name) {
+			passed[step.first] = name
+		}
+	}
+	if len(passed) == 0 {
+		return
+	}
+	used := map[int]bool{}
+	for _, name := range w.names {
+		used[w.storedAs(name).first] = true
+	}
+	before := 0
+	for _, name := range w.names {
+		first, old := w.storedAs(name).first, ""
+		isLast := first > w.rows.loaded && (w.check.ranToEnd || w.restart != nil)
+		// Any name that the run has used among these rows came after this one.
+		rejoins := false
+		for row := before + 1; row < first; row++ {
+			old, rejoins = cmp.Or(old, passed[row]), rejoins || used[row]
+		}
+		if old != "" && (isLast || rejoins) {
+			w.warn(warnings.ReplayLeftPath, "Job %d has run %q in place of %q.", w.job.ID, name, old)
+			return
+		}
+		before = max(before, first)
 	}
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"holdfast.example/holdfast"
 )
@@ -95,26 +97,76 @@ func TestSelectOfEndedFuturesWarnsAndGetsTheEarliest(t *testing.T) {
 	}
 }
 
-func TestSkippedStepWarnsUnlessOnlyNewCodeExplainsIt(t *testing.T) {
+func TestReplayWarnsOnlyIfAnotherStepReplacesAFinishedOne(t *testing.T) {
 	f := startFlows(t)
-	on(f, "q", func(ctx context.Context, job *textJob) (int, error) {
-		isFirst := f.count(job.Data) == 1
-		step := func(name string) func() error {
-			return func() error { return f.act(ctx, job, name, 0) }
+	on(f, "q", func(ctx context.Context, job *holdfast.Job[[2]string]) (int, error) {
+		path := job.Data[min(f.count(fmt.Sprint(job.ID)), 2)-1]
+		for name := range strings.FieldsSeq(path) {
+			if name == "sleep" {
+				_ = holdfast.Sleep(ctx, job, day)
+			} else {
+				_ = f.act(ctx, job, name, 0)
+			}
 		}
-		switch job.Data {
-		case "flipped", "joined":
-			is(t, together(step("a"), step("b")), nil)
-			isFirst = isFirst || job.Data == "joined"
-		case "error":
-			isFirst = f.act(ctx, job, "card", 9) == errDeclined
-		}
-		return 0, errors.Join(step("log")(), step(fmt.Sprint(isFirst))(), holdfast.Sleep(ctx, job, day))
+		return 0, nil
 	})
-	for kind, warnings := range map[string]int{"flipped": 1, "error": 1, "joined": 0, "new code": 0} {
+	for paths, warnings := range map[[2]string]int{
+		{"a card sleep", "a wallet sleep"}: 1,
+		{"a card sleep", "a wallet"}:       1,
+		{"a card sleep", "a sleep b"}:      0,
+		{"a card sleep", "a b card sleep"}: 0,
+		{"a card sleep", "card a sleep"}:   0,
+	} {
 		log := f.logged()
-		f.root(kind)
+		f.root(paths)
 		equal(t, f.drain(), drained{Done: 1})
-		equal(t, log.count("replay_may_differ"), warnings)
+		equal(t, fmt.Sprint(paths, log.count("replay_left_path")), fmt.Sprint(paths, warnings))
 	}
+}
+
+func TestBrokenProbeWarnsAndRepeatsNoHandledStep(t *testing.T) {
+	f := startFlows(t)
+	log := f.logged()
+	f.options.Middleware = []holdfast.Middleware{holdfast.WithBrokenProbe}
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		suspended := make(chan struct{})
+		return 0, together(func() error {
+			defer close(suspended)
+			is(t, f.act(ctx, job, "card", 9), errDeclined)
+			return errors.Join(f.act(ctx, job, "wallet", 0), holdfast.SleepNamed(ctx, job, "a", 2*day))
+		}, func() error {
+			if f.count("late") == 1 {
+				<-suspended
+			}
+			return holdfast.SleepNamed(ctx, job, "b", 3*day)
+		})
+	})
+	begin := f.node.Now()
+	f.root(1)
+	equal(t, f.drain(), drained{Done: 1})
+	equal(t, []int{f.runs["card"], f.runs["wallet"]}, []int{1, 1})
+	equal(t, f.node.Now().Sub(begin).Round(time.Hour), 3*day)
+	equal(t, log.count("runtime_probe_failed"), 1)
+}
+
+func nested(depth int, run func() error) error {
+	if depth == 0 {
+		return run()
+	}
+	return nested(depth-1, run)
+}
+
+func TestStepInsideAStepIsRejectedAtAnyDepth(t *testing.T) {
+	f := startFlows(t)
+	log := f.logged()
+	f.options.MaxAttempts = 1
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		is(t, together(func() error { return f.act(ctx, job, "branch", 0) }), nil)
+		return holdfast.Step(ctx, job, "outer", func(context.Context) (int, error) {
+			return 0, nested(300, func() error { return f.act(ctx, job, "inner", 0) })
+		})
+	})
+	f.root(1)
+	equal(t, f.drain(), drained{Failed: 1, Buried: 1})
+	equal(t, []int{f.runs["inner"], log.count("runtime_probe_failed")}, []int{0, 0})
 }

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -35,7 +36,7 @@ func (f *seenFailure) isIncomplete() bool {
 
 // release notes that the calling goroutine gets a failure. The caller holds mu.
 func (w *workflow) release(f *seenFailure) {
-	f.branch = currentBranch()
+	f.branch = w.currentBranch()
 	w.failures = append(w.failures, f)
 }
 
@@ -45,7 +46,7 @@ func (w *workflow) goOn(name string) {
 		!slices.ContainsFunc(w.failures, func(f *seenFailure) bool { return f.next == "" }) {
 		return
 	}
-	me := currentBranch()
+	me := w.currentBranch()
 	if me == handlerBranch {
 		w.handlerMoves++
 	}
@@ -66,20 +67,26 @@ func (w *workflow) goOn(name string) {
 	}
 }
 
-// checkPath ends a replay in which an incomplete error has led the handler elsewhere. The caller
-// holds mu.
+// checkPath buries a job that an incomplete error has led elsewhere. Go cannot see how a handler
+// inspects an error, so only its next name can show that. The caller holds mu.
 func (w *workflow) checkPath(f *seenFailure) {
-	if !f.isIncomplete() || w.fatal != nil ||
-		f.step.record.Next == "" || f.step.record.Next == f.next {
+	if !f.isIncomplete() || f.step.record.Next == "" || f.step.record.Next == f.next {
 		return
 	}
-	w.warn(warnings.StepErrorNotRebuilt,
-		"The step is %q. Compare its error with errors.Is or errors.As.", f.name)
-	w.rows.pend(resetRow(f.name))
-	w.rows.pend(textRow(pb.StepKind_STEP_KIND_NOTE, f.name, unstoredNote))
-	again := Snooze(0)
-	again.cause = fmt.Errorf("the job runs again, to repeat the step %q", f.name)
-	w.abort(again)
+	w.abort(Bury(fmt.Errorf("a replay could not fully rebuild the error of the step %q, and the "+
+		"handler has not gone on to %.60q as before. Handle the error inside the step, and return a "+
+		"value that describes it. To run the step again, run: holdfast jobs kick %d --step %s",
+		f.name, f.step.record.Next, w.job.ID, shellWord(f.name))))
+}
+
+// warnOfMissingFields warns whether or not the handler reads them, which Go cannot see.
+func (w *workflow) warnOfMissingFields(e *StepFailed) {
+	for _, one := range e.all() {
+		if len(one.Missing) > 0 {
+			w.warn(warnings.ReplayMayDiffer, "The step %q has failed with a %s, and a replay lacks %s.",
+				e.Step, one.Type, strings.Join(slices.Sorted(maps.Keys(one.Missing)), ", "))
+		}
+	}
 }
 
 func allErrors(*seenFailure) bool       { return true }
@@ -90,6 +97,7 @@ func (w *workflow) pendErrors(which func(*seenFailure) bool) {
 	for _, f := range w.failures {
 		if w.allowsWaits && f.step != nil && !f.stored && which(f) {
 			f.stored = true
+			w.warnOfMissingFields(f.step)
 			w.rows.pend(f.step.row())
 		}
 	}
@@ -277,9 +285,7 @@ func (w *workflow) hasActedOn(f *seenFailure) bool {
 // hasSuccess reports whether there could be something to undo. The caller holds mu.
 func (w *workflow) hasSuccess(names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		end := w.storedAs(name).end
-		return end.GetKind() == pb.StepKind_STEP_KIND_VALUE ||
-			end.GetOutcome() == pb.JobOutcome_JOB_OUTCOME_DONE
+		return w.storedAs(name).hasSucceeded()
 	})
 }
 

@@ -25,6 +25,9 @@ const (
 var privateField = regexp.MustCompile(
 	`(?i)request|response|header|cookie|auth|token|secret|password`)
 
+// A status is kept even in a field such as Response or ResponseStatus.
+var statusField = regexp.MustCompile(`(?i)^(http)?(response)?status(code)?$|^responsecode$`)
+
 // Other errors match these through an Is method, which a replay cannot call.
 var commonErrors = []error{
 	context.DeadlineExceeded, fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
@@ -35,7 +38,12 @@ var commonErrors = []error{
 //
 // [errors.Is] matches the errors that the original wrapped, by type and text. [errors.As] matches
 // concrete types, and fills in their exported numbers, booleans and short strings. Fields with
-// names like Token or Header are not stored. == and type switches cannot match.
+// names like Token or Header are not stored. A nested struct, such as an *http.Response, keeps only
+// its Status and StatusCode. == and type switches cannot match.
+//
+// Storing or replaying an error that lacks fields gives the warning replay_may_differ. If the
+// handler then goes on to another step than before, the job is buried. To use more of an error,
+// handle it inside the step, and return a value that describes it.
 type StepFailed struct {
 	Step string
 	Type string // Of the original, as %T prints it.
@@ -56,10 +64,43 @@ type errorRecord struct {
 }
 
 type storedError struct {
-	Type    string                     `json:"type"`
-	Message string                     `json:"message"`
-	Fields  map[string]json.RawMessage `json:"fields"`
-	Partial bool                       `json:"partial,omitempty"` // It had further fields.
+	Type    string  `json:"type"`
+	Message string  `json:"message"`
+	Fields  scalars `json:"fields"`
+	Partial bool    `json:"partial,omitempty"` // It had further fields.
+
+	// Those of them that a handler could read, each with what is kept of it. 0.4.0 wrote none.
+	Missing map[string]scalars `json:"missing,omitempty"`
+}
+
+// scalars has fields by their names.
+type scalars map[string]json.RawMessage
+
+// keep returns false if the field cannot be stored.
+func (s scalars) keep(name string, field reflect.Value) bool {
+	isScalar := field.Kind() <= reflect.Float64 || field.Kind() == reflect.String
+	isPrivate := privateField.MatchString(name) && !statusField.MatchString(name)
+	var value []byte
+	if isScalar && field.CanInterface() && !isPrivate {
+		_ = catch(func() (err error) { value, err = json.Marshal(field.Interface()); return err })
+	}
+	if value == nil || len(value) > fieldBytesMax || len(s) == errorFieldsMax {
+		return false
+	}
+	s[name] = value
+	return true
+}
+
+// fill sets the fields of a struct, which it allocates for a pointer.
+func (s scalars) fill(target reflect.Value) {
+	if target.Kind() == reflect.Pointer && target.CanSet() {
+		target.Set(reflect.New(target.Type().Elem()))
+	}
+	for name, field := range fieldsOf(reflect.Indirect(target)) {
+		if value, isStored := s[name]; isStored && field.CanSet() {
+			_ = json.Unmarshal(value, field.Addr().Interface()) // The error is partial in any case.
+		}
+	}
 }
 
 // Error returns the text of the original.
@@ -102,6 +143,8 @@ func (e *StepFailed) As(target any) bool {
 	for name, field := range fieldsOf(reflect.Indirect(slot)) {
 		if value, isStored := all[i].Fields[name]; isStored && field.CanSet() {
 			complete = json.Unmarshal(value, field.Addr().Interface()) == nil && complete
+		} else if kept := all[i].Missing[name]; len(kept) > 0 {
+			kept.fill(field)
 		} else if rest := all[i+1:]; isErrorField(field) && len(rest) > 0 {
 			field.Set(reflect.ValueOf(&StepFailed{
 				Step: e.Step, Type: rest[0].Type,
@@ -154,21 +197,56 @@ func errorTree(err error, most int) (all []error) {
 func describeError(err error) storedError {
 	stored := storedError{
 		Type: fmt.Sprintf("%T", err), Message: cut(fmt.Sprint(err), errorTextBytesMax),
-		Fields: map[string]json.RawMessage{},
+		Fields: scalars{}, Missing: map[string]scalars{},
 	}
 	for name, field := range fieldsOf(reflect.Indirect(reflect.ValueOf(err))) {
-		isScalar := field.Kind() <= reflect.Float64 || field.Kind() == reflect.String
-		var value []byte
-		if isScalar && field.CanInterface() && !privateField.MatchString(name) {
-			_ = catch(func() (err error) { value, err = json.Marshal(field.Interface()); return err })
+		if stored.Fields.keep(name, field) || field.IsZero() {
+			continue
 		}
-		if value != nil && len(value) <= fieldBytesMax && len(stored.Fields) < errorFieldsMax {
-			stored.Fields[name] = value
-		} else if !field.IsZero() {
-			stored.Partial = true
+		if stored.Partial = true; isReadable(err, name, field) && len(stored.Missing) < errorFieldsMax {
+			stored.Missing[name] = statusIn(field)
 		}
 	}
 	return stored
+}
+
+func statusIn(nested reflect.Value) scalars {
+	kept := scalars{}
+	for name, field := range fieldsOf(reflect.Indirect(nested)) {
+		if statusField.MatchString(name) {
+			kept.keep(name, field)
+		}
+	}
+	return kept
+}
+
+// isReadable reports whether a field tells a handler more than the error's text and tree do. Those
+// of errors.New and fmt.Errorf do not.
+func isReadable(err error, name string, field reflect.Value) bool {
+	unwraps := implements[interface{ Unwrap() error }](err)
+	if implements[Verdict](err) || unwraps && field.Type() == reflect.TypeFor[error]() {
+		return false
+	} else if field.CanInterface() {
+		return true
+	}
+	declared, _ := reflect.Indirect(reflect.ValueOf(err)).Type().FieldByName(name)
+	// Any method beyond the usual ones may return an unexported field.
+	getters := reflect.TypeOf(err).NumMethod()
+	for _, isUsual := range []bool{
+		implements[error](err), implements[fmt.Formatter](err), implements[fmt.Stringer](err),
+		unwraps, implements[interface{ Unwrap() []error }](err),
+		implements[interface{ Is(error) bool }](err), implements[interface{ As(any) bool }](err),
+	} {
+		if isUsual {
+			getters--
+		}
+	}
+	return getters > 0 || declared.Anonymous && field.Kind() != reflect.Interface
+}
+
+func implements[Methods any](err error) bool {
+	_, found := err.(Methods)
+	return found
 }
 
 // describeStepError runs the user's methods, so the caller must not hold the workflow's lock.

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,12 +36,25 @@ type storedStep struct {
 	call, timer, end *pb.Step
 	ended, due       position // Of end and timer.
 	tries            int      // Its ATTEMPT rows.
+	first            int      // Its first row, counted from 1, even if that was reset. 0: none.
 	cancelled        bool
 	unstored         bool
 }
 
 func (s storedStep) isOpenCall() bool { return s.call != nil && s.end == nil }
 func (s storedStep) hasBegun() bool   { return s.call != nil || s.timer != nil || s.end != nil }
+
+func (s storedStep) precedes(row int) bool { return s.first > 0 && s.first < row }
+
+func (s storedStep) hasSucceeded() bool {
+	return s.end.GetKind() == pb.StepKind_STEP_KIND_VALUE ||
+		s.end.GetOutcome() == pb.JobOutcome_JOB_OUTCOME_DONE
+}
+
+// isStray reports whether a child has ended that no CALL row names.
+func (s storedStep) isStray() bool {
+	return s.end.GetKind() == pb.StepKind_STEP_KIND_END && s.call == nil
+}
 
 type storedMessage struct {
 	row   *pb.Step
@@ -52,17 +66,20 @@ type storedMessage struct {
 type stepRows struct {
 	steps   map[string]storedStep
 	count   int        // Of the rows that the server is known to have.
+	loaded  int        // Of those, the rows of earlier attempts.
 	now     uint64     // The latest log time up to which all rows are known.
 	pending []*pb.Step // Folded, but not stored yet.
 
-	messages   []*storedMessage // Without repeats.
-	messageIDs map[string]bool
-	restart    *pb.Step
-	aborts     int      // The ON_ABORT rows since the restart.
-	receives   string   // The text of the last receivesNote.
-	awaited    []string // The names in all receivesNotes.
-	late       []string // The names in all branchesNotes.
-	lateNotes  int
+	messages    []*storedMessage // Without repeats.
+	messageIDs  map[string]bool
+	receivedIDs []string // Before the restart, or by a predecessor.
+	restart     *pb.Step
+	hasCleanup  bool
+	aborts      int            // The ON_ABORT rows since the restart.
+	receives    string         // The text of the last receivesNote.
+	awaited     map[string]int // For each name in a receivesNote, as storedStep.first.
+	late        []string       // The names in all branchesNotes.
+	lateNotes   int
 
 	receiveCount int // From the last receiveCountNote.
 }
@@ -81,7 +98,7 @@ func (r *stepRows) load(rows []*pb.Step, now uint64) {
 		r.fold(row)
 		r.count++
 	}
-	r.now = max(r.now, now)
+	r.loaded, r.now = r.count, max(r.now, now)
 }
 
 // catchUp takes in the rows that follow the known ones. It skips the kinds that pend has folded.
@@ -91,6 +108,10 @@ func (r *stepRows) catchUp(rows []*pb.Step) {
 		case pb.StepKind_STEP_KIND_CALL, pb.StepKind_STEP_KIND_END, pb.StepKind_STEP_KIND_TIMER,
 			pb.StepKind_STEP_KIND_MESSAGE, pb.StepKind_STEP_KIND_VALUE:
 			r.fold(row)
+		default:
+			if len(row.ReceivedIds) > 0 { // Only the server adds such a row during a run.
+				r.fold(row)
+			}
 		}
 		r.count, r.now = r.count+1, max(r.now, row.LogMicros)
 	}
@@ -99,7 +120,12 @@ func (r *stepRows) catchUp(rows []*pb.Step) {
 // pend adds a row that counts at once, and that the next request stores.
 func (r *stepRows) pend(row *pb.Step) {
 	r.fold(row)
-	r.pending = append(r.pending, row)
+	at := len(r.pending)
+	// This step has failed before an unstored patch was reached, so it must not be its follower.
+	if row.Kind == pb.StepKind_STEP_KIND_ERROR && slices.ContainsFunc(r.pending, isPatch) {
+		at = slices.IndexFunc(r.pending, isPatch)
+	}
+	r.pending = slices.Insert(r.pending, at, row)
 }
 
 func (r *stepRows) takePending() (rows []*pb.Step) {
@@ -110,14 +136,18 @@ func (r *stepRows) takePending() (rows []*pb.Step) {
 func (r *stepRows) fold(row *pb.Step) {
 	if r.steps == nil {
 		r.steps, r.messageIDs = map[string]storedStep{}, map[string]bool{}
+		r.awaited = map[string]int{}
+	}
+	for _, id := range row.ReceivedIds {
+		r.receivedIDs, r.messageIDs[id] = append(r.receivedIDs, id), id != ""
 	}
 	r.now = max(r.now, row.LogMicros)
 	step, at := r.steps[row.Name], position{row.LogMicros, r.count}
 	switch row.Kind {
 	case pb.StepKind_STEP_KIND_RESET:
-		step = storedStep{unstored: step.unstored}
+		step = storedStep{first: step.first, unstored: step.unstored}
 		if timeout := row.Name + timeoutSuffix; r.steps[timeout].timer != nil {
-			delete(r.steps, timeout)
+			r.steps[timeout] = storedStep{first: r.steps[timeout].first}
 		}
 	case pb.StepKind_STEP_KIND_CALL:
 		step.call = cmp.Or(step.call, row)
@@ -140,6 +170,9 @@ func (r *stepRows) fold(row *pb.Step) {
 	default:
 		r.foldForJob(row, at)
 	}
+	if step.first == 0 && (step.hasBegun() || step.tries > 0) {
+		step.first = r.count + 1
+	}
 	r.steps[row.Name] = step
 }
 
@@ -151,14 +184,15 @@ func (r *stepRows) foldForJob(row *pb.Step, at position) {
 		r.messages = append(r.messages, &storedMessage{row: row, at: at})
 	case kind == pb.StepKind_STEP_KIND_RESTART:
 		r.restart = row
-		for _, id := range row.ReceivedIds {
-			r.messageIDs[id] = id != ""
+	case kind == pb.StepKind_STEP_KIND_ON_ABORT:
+		if r.hasCleanup = true; row.Name != carriedAbort {
+			r.aborts++
 		}
-	case kind == pb.StepKind_STEP_KIND_ON_ABORT && row.Name != carriedAbort:
-		r.aborts++
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == receivesNote:
 		r.receives = textOf(row)
-		r.awaited = append(r.awaited, strings.Split(r.receives, "\n")...)
+		for name := range strings.SplitSeq(r.receives, "\n") {
+			r.awaited[name] = cmp.Or(r.awaited[name], at.index+1)
+		}
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == receiveCountNote:
 		r.receiveCount, _ = strconv.Atoi(textOf(row))
 	case kind == pb.StepKind_STEP_KIND_NOTE && row.Name == branchesNote:

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // Step runs fn and stores its value with the job. When the handler runs again, Step returns that
@@ -76,7 +77,7 @@ func (j *RawJob) step(ctx context.Context, run *stepRun, fn stepFunc) (*pb.Step,
 		return row, err
 	}
 	defer w.endStep(run)
-	if err := j.Err(); err != nil {
+	if err := cmp.Or(w.checkPatchesBefore(run.name), j.Err()); err != nil {
 		return nil, err
 	}
 	name, what := run.name, fmt.Sprintf("the step %q", run.name)
@@ -126,7 +127,7 @@ func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error
 		if w.checkRoom(); w.fatal != nil {
 			return nil, w.stopped()
 		}
-		if run.branch = currentBranch(); run.branch == handlerBranch {
+		if run.branch = w.currentBranch(); run.branch == handlerBranch {
 			w.handlerInStep = true
 		}
 		run.handlerMoves = w.handlerMoves
@@ -134,6 +135,7 @@ func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error
 		w.storing.Add(1)
 	case row.Kind == pb.StepKind_STEP_KIND_ERROR:
 		err := stepFailedIn(row)
+		w.warnOfMissingFields(err)
 		beside := err.record.Next != "" && !err.record.Joined
 		w.release(&seenFailure{name: run.name, err: err, step: err, stored: true, beside: beside})
 		return nil, err
@@ -172,7 +174,9 @@ func (w *workflow) failStep(run *stepRun, err error) {
 			&pb.Step{Kind: pb.StepKind_STEP_KIND_ATTEMPT, Name: run.name, Failure: failed.report()})
 		verdict.cause = cmp.Or(verdict.cause, err)
 		w.abort(verdict)
-	case !step.unstored:
+	case step.unstored: // A worker of 0.4.0 has marked it.
+		w.warn(warnings.StepErrorNotRebuilt, "The step is %q.", run.name)
+	default:
 		failed.record.At = w.rows.count
 		beside := w.handlerInStep || w.handlerMoves != run.handlerMoves
 		w.release(&seenFailure{name: run.name, err: err, step: failed, beside: beside})

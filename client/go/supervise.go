@@ -101,6 +101,13 @@ func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
 		return err
 	case <-time.After(w.options.Grace):
 	}
+	if a, isSingle := t.(*attempt); isSingle && a.delaysCleanup() {
+		t.warn("the job's cleanup waits for a step that ignores its context")
+		for a.delaysCleanup() {
+			time.Sleep(watchAfter)
+		}
+		return w.awaitCancelled(t, cause, ended)
+	}
 	t.warn("abandoned a handler that ignores its context", "cause", cause)
 	if total := w.addAbandoned(1); total > max(abandonedMax, int(w.pools.slots.Load())) {
 		w.fail(fmt.Errorf("%w: %d handlers ignore their contexts", ErrStuck, total))

@@ -129,12 +129,10 @@ func (w *workflow) suspension() *pb.CompleteRequest {
 	}
 	w.pendErrors(allErrors)
 	if w.restart != nil && w.rows.openCalls() == 0 {
-		request.Steps = w.restartRows()
+		request.Steps, request.UnreadRows = w.restartRows(), w.unreadRows()
 		return request
 	}
-	if w.enqueuedTo != "" {
-		w.warn(warnings.EnqueueOutsideStep, "Job %d enqueues to %q.", w.job.ID, w.enqueuedTo)
-	}
+	w.warnOfRepeats()
 	var out outgoing
 	if w.resends || !w.allowsWaits {
 		for call := range w.calls {

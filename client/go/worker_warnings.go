@@ -74,22 +74,42 @@ type handlerPlace struct {
 	flow  *workflow // Nil for a handler of many jobs.
 }
 
+// repeatedEffects is what a run has done outside its steps, and each replay would do again.
+type repeatedEffects struct {
+	queue   string // Of an enqueued job.
+	message string // The name of a sent one.
+}
+
 // noteEnqueue remembers that a handler adds jobs which its replay would add again. A dedup key
 // without its own window may end before the replay.
 func noteEnqueue(ctx context.Context, queue string, specs ...*pb.JobSpec) {
+	repeats := func(spec *pb.JobSpec) bool { return spec.DedupKey == "" || spec.DedupWindow == nil }
+	if slices.ContainsFunc(specs, repeats) {
+		noteEffect(ctx, func(effects *repeatedEffects) { effects.queue = queue })
+	}
+}
+
+// noteEffect calls note if ctx is that of a handler outside its steps.
+func noteEffect(ctx context.Context, note func(*repeatedEffects)) {
 	place, inHandler := ctx.Value(handlerPlace{}).(*handlerPlace)
-	if !inHandler {
+	if !inHandler || place.flow == nil || ctx.Value(insideStep{place.flow}) != nil {
 		return
 	}
 	w := place.flow
-	repeats := func(spec *pb.JobSpec) bool { return spec.DedupKey == "" || spec.DedupWindow == nil }
-	if w == nil || ctx.Value(insideStep{w}) != nil || !slices.ContainsFunc(specs, repeats) {
-		return
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.running == 0 { // A step's function may use the handler's context in place of its own.
-		w.enqueuedTo = queue
+		note(&w.repeats)
+	}
+}
+
+// warnOfRepeats is for a run that a replay will follow. The caller holds mu.
+func (w *workflow) warnOfRepeats() {
+	if queue := w.repeats.queue; queue != "" {
+		w.warn(warnings.EnqueueOutsideStep, "Job %d enqueues to %q.", w.job.ID, queue)
+	}
+	if name := w.repeats.message; name != "" {
+		w.warn(warnings.SendOutsideStep, "Job %d sends %q.", w.job.ID, name)
 	}
 }
 

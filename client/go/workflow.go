@@ -63,9 +63,9 @@ type workflow struct {
 	resets   []*pb.Step // To be stored if a ChildFailed buries the job.
 	branches branches
 	check    replayCheck
+	patches  patchGuard
+	repeats  repeatedEffects
 	asked    map[string]bool // The names that the handler has given to Receive.
-
-	enqueuedTo string // The queue of a job that this run has added outside a step.
 
 	running       int // The count of storing.
 	handlerMoves  int // Rises when the handler's goroutine works beside a running step.
@@ -98,6 +98,11 @@ func (w *workflow) warn(kind warnings.Kind, format string, args ...any) {
 // storedAs returns the rows of a step or call that this run has named. The caller holds mu.
 func (w *workflow) storedAs(name string) storedStep {
 	return cmp.Or(w.rows.steps[name+w.job.round], w.rows.steps[name])
+}
+
+// hasUsed takes the name of a row. The caller holds mu.
+func (w *workflow) hasUsed(name string) bool {
+	return w.used[name] > 0 || w.used[strings.TrimSuffix(name, w.job.round)] > 0
 }
 
 func (w *workflow) isSuspended() bool { return w.suspended && !w.broken }

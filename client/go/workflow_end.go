@@ -39,6 +39,7 @@ func (w *workflow) rollBack(to runPoint) {
 	}
 	w.names, w.events = w.names[:min(to.names, len(w.names))], w.events[:events]
 	w.aborts, w.waits, w.refusal = w.aborts[:min(to.aborts, len(w.aborts))], nil, to.refusal
+	w.check.ranToEnd = false
 	w.branches.release()
 	clear(w.used)
 	for _, name := range w.names {
@@ -93,11 +94,13 @@ func (w *workflow) finishCalls() error {
 	}
 	if len(w.waits) > 0 {
 		w.warn(warnings.BranchOutOfStep, "A goroutine still waits for %q.", w.waits[0].state().name)
+		w.checkPatches(atEnd)
 		w.suspend()
 		return w.stopped()
 	}
 	for call := range w.calls {
 		if !call.lost && !call.cancelled && !hasEnded(call) {
+			w.checkPatches(atEnd)
 			w.leave()
 			return w.stopped()
 		}
@@ -130,6 +133,14 @@ func (w *workflow) beginRun() error {
 	return w.mark()
 }
 
+// endRun takes what the handler itself has returned.
+func (w *workflow) endRun(err error) {
+	isDone := OutcomeOf(err) == Done
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.check.ranToEnd = isDone && !w.suspended
+}
+
 // close waits for the running steps, and lets their goroutines name what they would do next.
 func (w *workflow) close() {
 	w.mu.Lock()
@@ -145,10 +156,15 @@ func (w *workflow) close() {
 func (w *workflow) mustStoreFirst(verdict Verdict) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.closed = true
+	// Middleware may end a job whose handler has failed, or has not run.
+	if w.closed = true; verdict.outcome == Done && w.check.ranToEnd {
+		w.checkPatches(atEnd)
+	}
 	switch {
 	case w.broken || !w.allowsWaits:
 		return false
+	case w.patches.skipped:
+		w.rows.pending = []*pb.Step{w.patches.note(w.job.lease.job)}
 	case w.fatal != nil || !w.suspended && verdict.outcome != Done:
 		w.pendErrors(handledErrors)
 	case w.suspended && w.restart == nil && w.loneSleep() == nil, !w.suspended && w.unread() == nil:
@@ -168,8 +184,8 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sealed = true
-	if w.restart != nil || verdict.outcome == Done && !w.suspended {
-		w.checkSkippedSteps()
+	if w.fatal == nil && (w.isSuspended() || verdict.outcome == Done) {
+		w.checkOrder()
 	}
 	switch {
 	case w.fatal != nil:
@@ -183,10 +199,12 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 	case failed && len(w.resets) > 0:
 		return verdict, &pb.CompleteRequest{Mode: pb.CompleteMode_COMPLETE_MODE_BURY, Steps: w.resets}
 	case verdict.outcome == Done && w.unread() != nil:
-		if unread := *w.unread(); unread > 0 {
+		if unread := *w.unread(); unread > 0 && !w.serverKeepsUnread() {
 			w.warn(warnings.MessagesUnread, "Job %v has left %d messages unread.", w.job.ID, unread)
 		}
-		return verdict, &pb.CompleteRequest{SeenSteps: uint32(w.rows.count), UnreadMessages: w.unread()}
+		return verdict, &pb.CompleteRequest{
+			SeenSteps: uint32(w.rows.count), UnreadMessages: w.unread(), UnreadRows: w.unreadRows(),
+		}
 	}
 	return verdict, nil
 }

@@ -43,6 +43,9 @@ func joinKey(base, name string) string {
 // Patched returns false for a job that had already passed this point when the call was deployed,
 // and true for all others. The answer is stored. Ask before you start goroutines. It requires
 // feature level 8.
+//
+// If a job has got true, code that reaches neither this call nor the step, call or wait after it
+// starts nothing, and gives the job back. After an hour of that, the job is buried.
 func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 	w, err := workflowOf(job, "Patched")
 	if err != nil {
@@ -50,11 +53,11 @@ func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	name = "patched:" + name
+	name = patchPrefix + name
 	if err := w.admitNew(ctx, "Patched", name, checkStepName(name)); err != nil {
 		return false, err
 	}
-	if w.rows.steps[name].end == nil {
+	if w.patches.reach(name); w.rows.steps[name].end == nil {
 		row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(!w.hasLaterSteps()))
 		row.Result.Format = pb.ResultFormat_RESULT_FORMAT_JSON
 		w.rows.pend(row)
@@ -65,22 +68,24 @@ func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 // hasLaterSteps reports whether an earlier run has come further. The caller holds mu.
 func (w *workflow) hasLaterSteps() bool {
 	for name, step := range w.rows.steps {
-		kind := step.end.GetKind()
-		isStray := kind == pb.StepKind_STEP_KIND_END && step.call == nil
-		if step.hasBegun() && kind != pb.StepKind_STEP_KIND_CHOICE && !isStray &&
-			w.used[name] == 0 && w.used[strings.TrimSuffix(name, w.job.round)] == 0 {
+		isChoice := step.end.GetKind() == pb.StepKind_STEP_KIND_CHOICE
+		if step.hasBegun() && !isChoice && !step.isStray() && !w.hasUsed(name) {
 			return true
 		}
 	}
-	// A wait for a message leaves only its note.
-	isAhead := func(name string) bool { return name != "" && !w.asked[name] }
-	return slices.ContainsFunc(w.rows.awaited, isAhead) || w.receiveCount() < w.rows.receiveCount
+	for name := range w.rows.awaited { // A wait for a message leaves only its note.
+		if name != "" && !w.asked[name] {
+			return true
+		}
+	}
+	return w.receiveCount() < w.rows.receiveCount
 }
 
 // OnAbort names a job of up to 64 KiB that is added if this one is cancelled, expires or fails for
 // good, after its descendants have stopped. This job then ends as failed instead of being buried.
 // It takes effect at the next step, suspension or failure, and replaces an earlier one. It requires
-// feature level 8.
+// feature level 8. From level 9 on, a cancel waits for the job's running steps, even beyond the
+// worker's Grace.
 func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ...JobOption) error {
 	w, err := workflowOf(job, "OnAbort")
 	if err != nil {
@@ -114,7 +119,8 @@ func (w *workflow) abortRow(name string) *pb.Step {
 
 // Restart runs the handler again with new data of up to 256 KiB, and without steps. The job keeps
 // its id, key, parent and unread messages. As at a return, it first waits for its calls. Return
-// Restart's error, which is never nil. It requires feature level 8.
+// Restart's error, which is never nil. No step, call or wait starts after it. It requires feature
+// level 8.
 func Restart(ctx context.Context, job AnyJob, data any) error {
 	w, err := workflowOf(job, "Restart")
 	if err != nil {
@@ -130,15 +136,16 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 		return err
 	}
 	if err := w.finishCalls(); err != nil && !w.suspended {
-		return err
+		return w.refuse(err)
 	} else if err == nil {
+		w.checkPatches(atEnd)
 		w.restart = &pb.Step{
 			Kind: pb.StepKind_STEP_KIND_RESTART, Name: "restart", Result: result,
 			Restarts: w.rows.restart.GetRestarts() + 1,
 		}
 		w.leave()
 	}
-	w.branches.tell(currentBranch())
+	w.branches.tell(w.currentBranch())
 	return w.stopped()
 }
 
@@ -164,13 +171,13 @@ func bodyOf(codec Codec, data *pb.WorkResult) (body []byte, _ error) {
 // restartRows returns the rows with which the job begins again. The caller holds mu.
 func (w *workflow) restartRows() []*pb.Step {
 	rows := []*pb.Step{w.restart}
-	ids := slices.Clone(w.rows.restart.GetReceivedIds())
+	ids := slices.Clone(w.rows.receivedIDs)
 	for _, message := range w.rows.messages {
-		if row := message.row; !message.taken {
+		if row := message.row; message.taken && row.MessageId != "" {
+			ids = append(ids, row.MessageId)
+		} else if !message.taken && !w.serverKeepsUnread() {
 			rows = append(rows,
 				&pb.Step{Kind: row.Kind, Name: row.Name, Result: row.Result, MessageId: row.MessageId})
-		} else if row.MessageId != "" {
-			ids = append(ids, row.MessageId)
 		}
 	}
 	rows[0].ReceivedIds = ids[max(len(ids)-receivedIDsMax, 0):]

@@ -72,36 +72,6 @@ func TestReplayedErrorMatchesByTypeAndText(t *testing.T) {
 	equal(t, f.runs["card"], 1)
 }
 
-func TestStepRepeatsIfItsReplayedErrorLeadsElsewhere(t *testing.T) {
-	f := startFlows(t)
-	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
-		if f.act(ctx, job, "card", 9) != errDeclined {
-			return 0, f.act(ctx, job, "wrong", 0)
-		}
-		return 0, errors.Join(f.act(ctx, job, "wallet", 0), holdfast.Sleep(ctx, job, day))
-	})
-	f.root(1)
-	equal(t, f.drain(), drained{Done: 1})
-	equal(t, f.runs, map[string]int{"q": 3, "card": 2, "wallet": 1})
-}
-
-func TestMatchingSentinelDoesNotHideALostField(t *testing.T) {
-	f := startFlows(t)
-	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
-		_, err := holdfast.Step(ctx, job, "card", func(context.Context) (int, error) {
-			return f.count("card"), &bankError{402, "hunter2", errDeclined}
-		})
-		is(t, err, errDeclined)
-		if bank, _ := errors.AsType[*bankError](err); bank.AuthToken == "" {
-			return 0, f.act(ctx, job, "wrong", 0)
-		}
-		return 0, errors.Join(f.act(ctx, job, "wallet", 0), holdfast.Sleep(ctx, job, day))
-	})
-	f.root(1)
-	equal(t, f.drain(), drained{Done: 1})
-	equal(t, f.runs, map[string]int{"q": 3, "card": 2, "wallet": 1})
-}
-
 func TestHandledFailureRepeatsOnlyOnRequestOrWithNothingToUndo(t *testing.T) {
 	f := startFlows(t)
 	on(f, "charge", f.failOnce)
@@ -332,10 +302,9 @@ func TestRestartKeepsUnreadMessagesAndChangesStepKeys(t *testing.T) {
 	equal(t, []bool{first.Enqueued, send("b/c").Enqueued}, []bool{true, false})
 	f.drainNow()
 	send("a")
-	equal(t, f.drain(), drained{Done: 1})
+	equal(t, f.drain(), drained{Done: 3})
 	hasResult(f, first.JobID, fmt.Sprintf("%d/key/a %[1]d@1/key/b%%2Fc ", first.JobID))
-	equal(t, f.runs["end"], 2)
-	equal(t, f.peek(first.JobID).UnreadMessages, 1)
+	equal(t, f.runs["key"], 3) // A successor has got the late message.
 }
 
 func TestPatchSparesOlderJobsAndAbortCleansUp(t *testing.T) {
@@ -445,5 +414,4 @@ func TestUnreadMessagesAndAReplacedAbortAreLogged(t *testing.T) {
 		equal(t, log.count("messages_unread"), warnings)
 		equal(t, log.count("on_abort_replaced"), warnings)
 	}
-	equal(t, log.count("has left 2 messages"), 1)
 }

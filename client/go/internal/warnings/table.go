@@ -33,10 +33,6 @@ var (
 		"A buried workflow had this dedup key. The new job takes it, and gets all further" +
 			" messages for that key. To continue the buried workflow instead, cancel the new " +
 			"job, and then kick the old one."}
-	KickedWithoutKey = Kind{"kicked_without_key", true, true,
-		"A newer job has this workflow's dedup key. Both jobs will run, and messages for " +
-			"that key reach only the newer one. Cancel one of them. If you cancel the newer " +
-			"job before the kick, the old one gets its key back."}
 	DedupWindowEnded = Kind{"dedup_window_ended", true, true,
 		"An earlier job with this dedup key still waits, but its window has ended, so " +
 			"both will run. To keep one job, use the dedup scope done. If you want both, set " +
@@ -70,8 +66,8 @@ var (
 			"the batch stays failed and sends no on_success. If work waits for the batch's " +
 			"success, start it yourself. A strict batch counts retries until it ends."}
 	KickDoublesJob = Kind{"kick_doubles_job", true, false,
-		"Another job has taken the buried job's dedup key, so both will run. If one run " +
-			"is enough, cancel one of them."}
+		"Another job has taken the buried job's dedup key, so both will run. Messages for" +
+			" that key reach only the other job. If one run is enough, cancel one of them."}
 	CancelBreaksOrder = Kind{"cancel_breaks_order", true, true,
 		"The next job of the ordered group can start while the cancelled handler is still" +
 			" running. Set the queue's cancel mode to wait (--cancel wait)."}
@@ -370,7 +366,6 @@ var Kinds = []Kind{
 	DelayedJobOvertaken,
 	CleanupPending,
 	BuriedKeyTaken,
-	KickedWithoutKey,
 	DedupWindowEnded,
 	BatchSkipsDuplicate,
 	FollowUpDropped,

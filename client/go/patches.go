@@ -1,0 +1,193 @@
+package holdfast
+
+// During a deployment or after a rollback, code without a patch can get a job that has entered it.
+// Such a run starts nothing, and leaves the job to another worker. All methods of this file need
+// the workflow's lock, unless they take it.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/warnings"
+)
+
+const (
+	patchPrefix = "patched:"
+	skippedNote = "patch_skipped" // Its text is the attempt, and the row that began the series.
+
+	skipDelayMin = time.Second
+	skipDelayMax = time.Minute
+	skipsLastMax = time.Hour
+)
+
+// patchGuard finds out whether a run has skipped a patch. Its zero value has no patches.
+type patchGuard struct {
+	unreached []enteredPatch // In the order of their rows.
+	firstSkip int            // The row at which the present series of skips begins.
+	skipsAge  time.Duration
+	skipped   bool
+}
+
+// An enteredPatch was true in an earlier run.
+type enteredPatch struct {
+	name     string
+	row      int      // Counted from 1, as storedStep.first is.
+	follower *pb.Step // It is enough to reach this, so that the call of Patched can be removed.
+}
+
+// guardPatches takes the rows of earlier attempts, both as a list and folded.
+func guardPatches(job *pb.Job, rows []*pb.Step, folded *stepRows) patchGuard {
+	guard := patchGuard{firstSkip: len(rows)}
+	var follower, note *pb.Step
+	for i, row := range slices.Backward(rows) {
+		switch {
+		case isPatch(row):
+			if follower != nil && folded.steps[row.Name].end == row && textOf(row) == "true" {
+				guard.unreached = append(guard.unreached, enteredPatch{row.Name, i + 1, follower})
+			}
+		case canFollowPatch(row):
+			follower = row
+		case note == nil && row.Kind == pb.StepKind_STEP_KIND_NOTE && row.Name == skippedNote:
+			note = row
+		}
+	}
+	if slices.Reverse(guard.unreached); note != nil {
+		var attempt, first uint64
+		_, err := fmt.Sscan(textOf(note), &attempt, &first)
+		if err == nil && attempt+1 == uint64(job.Attempts) && first < uint64(len(rows)) {
+			guard.firstSkip = int(first)
+			guard.skipsAge = time.Duration(job.LogMicros-rows[first].LogMicros) * time.Microsecond
+		}
+	}
+	return guard
+}
+
+func isPatch(row *pb.Step) bool {
+	return row.Kind == pb.StepKind_STEP_KIND_CHOICE && strings.HasPrefix(row.Name, patchPrefix)
+}
+
+func canFollowPatch(row *pb.Step) bool {
+	switch row.Kind {
+	case pb.StepKind_STEP_KIND_VALUE, pb.StepKind_STEP_KIND_ERROR, pb.StepKind_STEP_KIND_ATTEMPT,
+		pb.StepKind_STEP_KIND_CALL, pb.StepKind_STEP_KIND_SLEEP, pb.StepKind_STEP_KIND_TIMER,
+		pb.StepKind_STEP_KIND_CHOICE:
+		return true
+	case pb.StepKind_STEP_KIND_NOTE:
+		return row.Name == receiveCountNote || row.Name == receivesNote && textOf(row) != ""
+	}
+	return false
+}
+
+func (g *patchGuard) reach(name string) {
+	g.unreached = slices.DeleteFunc(g.unreached, func(p enteredPatch) bool { return p.name == name })
+}
+
+func (w *workflow) hasReached(follower *pb.Step) bool {
+	switch {
+	case follower.Kind != pb.StepKind_STEP_KIND_NOTE:
+		return w.hasUsed(follower.Name)
+	case follower.Name == receiveCountNote:
+		var count int
+		_, _ = fmt.Sscan(textOf(follower), &count) // Without a number, there is nothing to reach.
+		return w.receiveCount() >= count
+	}
+	isAhead := func(name string) bool { return !w.asked[name] }
+	return !slices.ContainsFunc(strings.Split(textOf(follower), "\n"), isAhead)
+}
+
+// skippedPatch returns a patch that the run would skip if it went on, or "". isOld reports whether
+// all that the run is about to do has a row before the given one, as after a kick.
+func (w *workflow) skippedPatch(isOld func(row int) bool) string {
+	g := &w.patches
+	for len(g.unreached) > 0 && w.hasReached(g.unreached[0].follower) {
+		g.unreached = g.unreached[1:]
+	}
+	// What precedes the first of these patches also precedes the others.
+	if len(g.unreached) == 0 || w.fatal != nil || isOld(g.unreached[0].row) {
+		return ""
+	}
+	return g.unreached[0].name
+}
+
+// atEnd is the isOld of a run that returns or restarts.
+func atEnd(int) bool { return false }
+
+// waitsAreOld is the isOld of a suspension.
+func (w *workflow) waitsAreOld(row int) bool {
+	isNew := func(e awaitable) bool { return !w.isOld(e, row) }
+	return !slices.ContainsFunc(w.waits, isNew) && w.startsAreOld(row)
+}
+
+// startsAreOld covers the calls and timers that the next request would start.
+func (w *workflow) startsAreOld(row int) bool {
+	return !slices.ContainsFunc(w.events, func(e awaitable) bool {
+		var starts bool
+		switch e := e.(type) {
+		case *calling:
+			_, unsent := e.unfinished()
+			starts = unsent > 0
+		case *timer:
+			starts = !w.rows.steps[e.name].hasBegun()
+		case *receiving:
+			starts = !e.settled && e.timeout != nil && !w.rows.steps[e.timeout.name].hasBegun()
+		}
+		return starts && !e.state().cancelled && !w.isOld(e, row)
+	})
+}
+
+func (w *workflow) isOld(e awaitable, row int) bool {
+	switch e := e.(type) {
+	case *calling:
+		return !slices.ContainsFunc(e.children, func(child *pb.Child) bool {
+			step := w.rows.steps[child.Step]
+			return step.end == nil && !step.precedes(row)
+		})
+	case *receiving:
+		first, wasAwaited := w.rows.awaited[e.wanted]
+		return wasAwaited && first < row
+	}
+	return w.rows.steps[e.state().name].precedes(row)
+}
+
+// checkPatches ends a run that has skipped a patch.
+func (w *workflow) checkPatches(isOld func(row int) bool) {
+	name := w.skippedPatch(isOld)
+	if name == "" {
+		return
+	}
+	g, patch := &w.patches, strings.TrimPrefix(name, patchPrefix)
+	g.skipped, w.rows.pending = true, nil
+	w.warn(warnings.PatchSkipped, "The patch of job %d is %q.", w.job.ID, patch)
+	if g.skipsAge >= skipsLastMax {
+		w.abort(Bury(fmt.Errorf("the job has entered the patch %q, but for an hour no worker has "+
+			"had that code. Deploy it and kick the job, or let this code continue with: "+
+			"holdfast jobs kick %d --step %s", patch, w.job.ID, shellWord(name))))
+		return
+	}
+	later := Snooze(min(max(g.skipsAge, skipDelayMin), skipDelayMax))
+	later.cause = fmt.Errorf("the job waits for a worker whose code has the patch %q", patch)
+	w.abort(later)
+}
+
+// checkPatchesBefore returns nil if the function of a running step may begin. In case of doubt it
+// waits, because another goroutine may be on its way to the patch.
+func (w *workflow) checkPatchesBefore(step string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	isOld := func(row int) bool { return w.rows.steps[step].precedes(row) && w.startsAreOld(row) }
+	for ticks := 0; ticks < lateTicksMax && w.skippedPatch(isOld) != ""; ticks++ {
+		w.tick()
+	}
+	if w.checkPatches(isOld); w.fatal != nil {
+		return w.stopped()
+	}
+	return nil
+}
+
+// note returns the only row that a run stores after a skip.
+func (g *patchGuard) note(job *pb.Job) *pb.Step {
+	return textRow(pb.StepKind_STEP_KIND_NOTE, skippedNote, fmt.Sprint(job.Attempts, g.firstSkip))
+}

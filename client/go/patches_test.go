@@ -1,0 +1,141 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast.example/holdfast"
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// deployment is a workflow whose code a test replaces between two drains.
+type deployment struct {
+	*flows
+	code func(context.Context, *intJob) error
+}
+
+func startDeployment(t *testing.T) *deployment {
+	d := &deployment{flows: startFlows(t)}
+	d.code = d.withPatch
+	on(d.flows, "q", func(ctx context.Context, job *intJob) (int, error) {
+		return 0, d.code(ctx, job)
+	})
+	return d
+}
+
+// withPatch waits for a message after its check.
+func (d *deployment) withPatch(ctx context.Context, job *intJob) error {
+	if !must(holdfast.Patched(ctx, job, "fraud")) {
+		return d.withoutPatch(ctx, job)
+	}
+	return d.checks(ctx, job)
+}
+
+func (d *deployment) checks(ctx context.Context, job *intJob) error {
+	_ = d.act(ctx, job, "check", 0)
+	_, err := holdfast.Receive[int](ctx, job, "go").Result()
+	return err
+}
+
+func (d *deployment) withoutPatch(ctx context.Context, job *intJob) error {
+	return d.act(ctx, job, "pay", 0)
+}
+
+// entered returns a ready job that has entered the patch.
+func (d *deployment) entered() uint64 {
+	id := d.root(1)
+	d.drainNow()
+	must(d.hf.Send(d.ctx, holdfast.Message{JobID: id, Name: "go", Data: 1}))
+	return id
+}
+
+func TestRunThatSkipsAPatchStartsNothing(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"step", "call", "sleep", "restart", "return"} {
+		t.Run(name, func(t *testing.T) {
+			d := startDeployment(t)
+			log, id := d.logged(), d.entered()
+			before := d.peek(id).StepCount
+			d.code = func(ctx context.Context, job *intJob) error {
+				_ = holdfast.OnAbort(ctx, job, "clean", 1)
+				switch name {
+				case "step":
+					_ = d.withoutPatch(ctx, job)
+				case "call":
+					holdfast.Call[int](ctx, job, "pay", 1)
+				case "sleep":
+					_ = holdfast.Sleep(ctx, job, day)
+				case "restart":
+					_ = holdfast.Restart(ctx, job, 2)
+				}
+				return nil
+			}
+			d.drainNow()
+			job := d.peek(id)
+			equal(t, job.State, pb.JobState_JOB_STATE_DELAYED)
+			equal(t, []int{int(job.StepCount - before), len(job.FailureRecords)}, []int{1, 0})
+			equal(t, log.count("patch_skipped"), 1)
+			d.code = d.withPatch
+			equal(t, d.drain(), drained{Done: 1})
+			equal(t, d.runs["pay"], 0)
+		})
+	}
+}
+
+func TestSkippedPatchBuriesAfterAnHourAndAKickForgetsIt(t *testing.T) {
+	d := startDeployment(t)
+	id, begin := d.entered(), d.node.Now()
+	d.code = func(context.Context, *intJob) error { return nil }
+	equal(t, d.drain().Buried, 1)
+	equal(t, d.node.Now().Sub(begin).Round(10*time.Minute), time.Hour)
+	equal(t, d.runs["q"] < 75, true)
+	equal(t, strings.HasSuffix(d.lastFailure(id).Message, " --step patched:fraud"), true)
+	d.kick(id)
+	d.drainNow()
+	equal(t, d.peek(id).State, pb.JobState_JOB_STATE_DELAYED) // A new hour has begun.
+	d.drain()
+	d.code = d.withoutPatch
+	is(t, d.hf.KickStep(d.ctx, id, "patched:fraud"), nil)
+	equal(t, d.drain(), drained{Done: 1})
+	equal(t, d.runs["pay"], 1)
+}
+
+func TestRemovingOnlyTheCallOfPatchedIsSafe(t *testing.T) {
+	d := startDeployment(t)
+	log := d.logged()
+	d.entered()
+	d.code = d.checks
+	equal(t, d.drainNow(), drained{Done: 1})
+	equal(t, log.count("warning"), 0)
+}
+
+func TestStepWaitsForAGoroutineOnItsWayToThePatch(t *testing.T) {
+	d := startDeployment(t)
+	d.entered()
+	d.code = func(ctx context.Context, job *intJob) error {
+		return together(func() error { return d.act(ctx, job, "other", 0) }, func() error {
+			time.Sleep(50 * time.Millisecond)
+			return d.withPatch(ctx, job)
+		})
+	}
+	equal(t, d.drainNow(), drained{Done: 1})
+}
+
+func TestErrorBeforeAPatchIsNotItsFollowerAndAKickRepeatsItsStep(t *testing.T) {
+	d := startDeployment(t)
+	rest := d.withPatch
+	d.code = func(ctx context.Context, job *intJob) error {
+		_ = errors.Is(d.act(ctx, job, "card", 1), errDeclined)
+		return rest(ctx, job)
+	}
+	id := d.entered()
+	rest = func(context.Context, *intJob) error { return nil }
+	d.drainNow()
+	is(t, d.hf.KickStep(d.ctx, id, "card"), nil)
+	rest = d.withPatch
+	equal(t, d.drainNow(), drained{Done: 1})
+	equal(t, d.runs["card"], 2)
+}
