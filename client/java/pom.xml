@@ -243,6 +243,15 @@
         <maven.test.skip>false</maven.test.skip>
         <maven.compiler.failOnWarning>true</maven.compiler.failOnWarning>
       </properties>
+      <dependencies>
+        <!-- Only for the exceptions of Spring's HTTP clients. -->
+        <dependency>
+          <groupId>org.springframework</groupId>
+          <artifactId>spring-webflux</artifactId>
+          <version>7.1.0</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
       <build>
         <plugins>
           <plugin>

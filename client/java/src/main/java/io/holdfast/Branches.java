@@ -24,7 +24,7 @@ final class Branches {
   static final Duration TICK = Duration.ofMillis(10);
   private static final Executor NEXT_TICK =
       CompletableFuture.delayedExecutor(TICK.toNanos(), TimeUnit.NANOSECONDS, Futures.CALLBACKS);
-  private static final int LATE_TICKS_MAX = 100; // of silence, while a noted step has not begun
+  private static final int LATE_TICKS_MAX = 100; // of silence, before a noted step or a patch
   private static final int PARKED_TICKS_MAX = 3000; // A step may need a parked thread's lock.
   private static final int LATE_NAMES_MAX = 1000; // in one note
   private static final int LATE_NOTES_MAX = 100;
@@ -85,7 +85,8 @@ final class Branches {
   CompletableFuture<Void> block(List<Awaitable> events) {
     waits.addAll(events);
     activity++;
-    boolean isAlone = isHandlerThread() && gate == null && workflow.rows.late.isEmpty();
+    boolean isAlone = isHandlerThread() && gate == null && workflow.rows.late.isEmpty()
+        && !workflow.path.isInDoubt(null);
     if (isAlone || workflow.isSuspended() || !workflow.allowsWaits) {
       workflow.suspend();
       return CompletableFuture.completedFuture(null);
@@ -111,6 +112,7 @@ final class Branches {
 
   private void watch(CompletableFuture<Void> watched, int ticks, int quietTicks) {
     if (quietTicks > 0 && reached.size() == workflow.rows.late.size()
+        && !workflow.path.isInDoubt(null)
         || quietTicks == LATE_TICKS_MAX || ticks == PARKED_TICKS_MAX
         || ticks > 0 && workflow.job.isCancelled()) {
       workflow.suspend();

@@ -39,6 +39,7 @@ final class Dispatcher implements Feed.Receiver {
   private static final Duration STOP_CHECK = Duration.ofMillis(20);
   private static final Duration STOP_CONFIRMATION = Duration.ofSeconds(2);
   private static final Duration STOP_GRACE = Duration.ofSeconds(3);
+  private static final Duration STEP_CHECK = Duration.ofSeconds(1);
   private static final int ABANDONED_TOLERATED = 10;
   private static final Set<CancelReason> GONE =
       Set.of(CancelReason.CANCEL_REASON_DELETED, CancelReason.CANCEL_REASON_PURGED);
@@ -310,6 +311,10 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   private void abandon(Invocation call) {
+    if (call.mustOutlastStep() && leases.holds(call.attempts.get(0))) {
+      call.timer = loop.after(STEP_CHECK, () -> abandon(call));
+      return;
+    }
     abandoned.add(call);
     events.stuck(call);
     if (abandoned.size() > Math.max(ABANDONED_TOLERATED, concurrency)) {

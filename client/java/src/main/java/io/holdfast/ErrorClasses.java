@@ -12,17 +12,25 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 
 /**
- * The exception classes that a replay may create: common ones, registered ones, and those that a
- * step has thrown in this process. No class is loaded because a row names it. Thread-safe.
+ * The exception classes that a replay may create: common ones, those of Spring's HTTP clients,
+ * registered ones, and those that a step has thrown in this process. No other class is loaded
+ * because a row names it. Thread-safe.
  */
 final class ErrorClasses {
   private static final int THROWN_MAX = 1000;
+  // The subclasses for single statuses are nested, as in HttpClientErrorException$NotFound.
+  private static final Pattern SPRING_HTTP = Pattern.compile("org\\.springframework\\.web\\."
+      + "(client\\.(RestClientResponse|(Unknown)?HttpStatusCode|Http(Client|Server)Error)"
+      + "|reactive\\.function\\.client\\.(WebClientResponse|UnknownHttpStatusCode))"
+      + "Exception(\\$[A-Za-z]+)?");
   // Whether each class is registered. Weak keys let an application's class loader go.
   private static final Map<Class<?>, Boolean> KNOWN = new WeakHashMap<>();
 
@@ -49,13 +57,17 @@ final class ErrorClasses {
   }
 
   static synchronized boolean isRegistered(Class<?> type) {
-    return KNOWN.getOrDefault(type, false);
+    return KNOWN.getOrDefault(type, false) || SPRING_HTTP.matcher(type.getName()).matches();
   }
 
   /** Returns null for an unknown class. No constructor of the class runs, if the JDK allows it. */
   static Throwable create(String name, String message) throws ReflectiveOperationException {
     Class<?> type = find(name);
-    if (type == null) {
+    if (type == null && SPRING_HTTP.matcher(name).matches()) {
+      ClassLoader loader = Objects.requireNonNullElse(
+          Thread.currentThread().getContextClassLoader(), ErrorClasses.class.getClassLoader());
+      type = Class.forName(name, false, loader).asSubclass(Exception.class);
+    } else if (type == null) {
       return null;
     }
     Constructor<?> constructor;

@@ -111,6 +111,9 @@ public final class Handle<R> {
       if (!hasEnded) {
         return workflow.block(List.of(event));
       }
+      if (asker == Asker.FUTURE) {
+        workflow.path.noteFuture(event.endedAt());
+      }
       event.delivered = true;
       return null;
     }

@@ -26,6 +26,8 @@ final class Inbox {
 
   final List<Item> items = new ArrayList<>();
   final Set<String> ids = new HashSet<>();
+  /** The ids that were received before a restart or by a predecessor, oldest first. */
+  final List<String> earlierIds = new ArrayList<>();
   /** The receives that may take a message, in order. */
   final Set<Receiving> line = new LinkedHashSet<>();
   /** The names that this run has given to receive. */
@@ -45,6 +47,11 @@ final class Inbox {
 
   int unread() {
     return (int) items.stream().filter(item -> !item.taken).count();
+  }
+
+  /** Returns the indexes of the unread messages, in ascending order. */
+  List<Integer> unreadRows() {
+    return items.stream().filter(item -> !item.taken).map(item -> item.at.index()).toList();
   }
 
   /** Lets the server count the unread messages, and look for new ones. */

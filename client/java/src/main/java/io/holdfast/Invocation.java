@@ -58,6 +58,8 @@ final class Invocation {
   private Cancel cancel;
   private TimeoutException timedOut;
   private String enqueuedOutsideStep; // A queue, or null. Only the handler's thread uses it.
+  private String sentOutsideStep; // Likewise, a message's name.
+  private Deadline timeoutEnd; // Null without a timeout.
   private Verdict lastVerdict; // The last that this thread has created, or null.
 
   Invocation(Binding binding) {
@@ -79,6 +81,14 @@ final class Invocation {
     if (call != null && call.enqueuedOutsideStep == null && !StepRun.isRunningHere()
         && specs.stream().anyMatch(one -> one.getDedupKey().isEmpty() || !one.hasDedupWindow())) {
       call.enqueuedOutsideStep = queue;
+    }
+  }
+
+  /** Notes a message without an id, which a replay of this thread's handler would send again. */
+  static void noteSend(String name) {
+    Invocation call = RUNNING.get();
+    if (call != null && call.sentOutsideStep == null && !StepRun.isRunningHere()) {
+      call.sentOutsideStep = name;
     }
   }
 
@@ -107,6 +117,7 @@ final class Invocation {
       jobs[i] = attempts.get(i).job;
     }
     received = jobs.length;
+    timeoutEnd = binding.timeout().isZero() ? null : Deadline.after(binding.timeout());
     whole = binding.takesMany() ? binding.newJob(jobs[0].info()) : jobs[0];
   }
 
@@ -144,6 +155,12 @@ final class Invocation {
       thread.interrupt();
     }
     return true;
+  }
+
+  /** Returns whether the end of the lease could start a cleanup beside a running step. */
+  boolean mustOutlastStep() {
+    return whole.cancelRequested && whole.workflow != null && whole.workflow.hasRunningStep()
+        && (timeoutEnd == null || !timeoutEnd.passed());
   }
 
   /** Returns the result of a cancelled call whose handler has decided nothing. */
@@ -191,11 +208,8 @@ final class Invocation {
       error = thrown;
     }
     if (whole.workflow != null) {
-      whole.workflow.close(error == null);
-      if (enqueuedOutsideStep != null && whole.workflow.willReplay()) {
-        whole.warn(WarningKind.ENQUEUE_OUTSIDE_STEP,
-            "Job " + whole.id() + " added a job to " + enqueuedOutsideStep + ".");
-      }
+      whole.workflow.close(error == null, returned != null && returned.skipped());
+      warnOfRepeats();
     }
     Cancel reason = bind(null);
     Thread.interrupted();
@@ -221,6 +235,17 @@ final class Invocation {
       warnOfDroppedVerdict();
     }
     return result(skipped && received > 1 ? Outcome.plain(Ending.DONE, null) : null, returned);
+  }
+
+  private void warnOfRepeats() {
+    if (enqueuedOutsideStep != null && whole.workflow.willReplay()) {
+      whole.warn(WarningKind.ENQUEUE_OUTSIDE_STEP,
+          "Job " + whole.id() + " added a job to " + enqueuedOutsideStep + ".");
+    }
+    if (sentOutsideStep != null && whole.workflow.willReplay()) {
+      whole.warn(WarningKind.SEND_OUTSIDE_STEP,
+          "Job " + whole.id() + " sent the message \"" + sentOutsideStep + "\".");
+    }
   }
 
   /** A workflow may handle the verdicts of its steps, and an initializer keeps one for later. */

@@ -193,8 +193,8 @@ public final class Job<T> {
   }
 
   /**
-   * Returns whether the job was cancelled in a queue with CANCEL_MODE_WAIT. It keeps its lease
-   * until its handler has stopped, and then ends as cancelled.
+   * Returns whether the job was cancelled after {@link #onAbort}, or in a queue with
+   * CANCEL_MODE_WAIT. It keeps its lease until its handler has stopped, and ends as cancelled.
    */
   public boolean isCancelRequested() {
     return cancelRequested || message.getCancelRequested();
@@ -391,7 +391,7 @@ public final class Job<T> {
     workflow("onAbort").life.onAbort(payloads.followUp(queue, cleanup).build());
   }
 
-  /** Returns false for a job that had passed this point before the call was deployed. */
+  /** Returns false for a job that had passed this point. After true, older code cannot run it. */
   public boolean patched(String name) {
     return workflow("patched").life.patched(name);
   }

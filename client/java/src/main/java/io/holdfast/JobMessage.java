@@ -51,7 +51,8 @@ public final class JobMessage {
 
   /**
    * If no job has the dedup key, adds one that gets the message, and keeps the key until it is
-   * done. Its data can be a {@link NewJob}.
+   * done. Its data can be a {@link NewJob}. From feature level 9 on, that also happens if the key's
+   * job is done without receiving the message.
    */
   public JobMessage orEnqueue(Object jobData) {
     return new JobMessage(request.toBuilder(), data, NewJob.of(jobData));
@@ -64,6 +65,9 @@ public final class JobMessage {
     }
     if (job != null) {
       whole.setOrEnqueue(client.payloads.spec(job));
+    }
+    if (request.getMessageId().isEmpty()) {
+      Invocation.noteSend(request.getName());
     }
     var response = client.call(HoldfastGrpc.getSendMessageMethod(), whole.build());
     return new Sent(response.getJobId(), response.getEnqueued());

@@ -86,6 +86,9 @@ final class Outgoing {
       request.setProgress(workflow.job.lastProgress);
     }
     if (workflow.life.isRestarting() && rows.openCalls().isEmpty()) {
+      if (workflow.job.info().getAllowsUnreadRows()) {
+        request.addAllUnreadRows(rows.inbox.unreadRows());
+      }
       return request.addAllSteps(workflow.life.restartRows()).build();
     } else if (resends) {
       workflow.calls().forEach(call -> call.resend(this));

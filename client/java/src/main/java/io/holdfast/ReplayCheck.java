@@ -4,7 +4,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Warns of a handler that may depend on what no row stores: the order in which its threads and
- * futures end, or the lost parts of an error. It needs the workflow's lock.
+ * futures end. It needs the workflow's lock.
  */
 final class ReplayCheck {
   private final Workflow workflow;
@@ -42,7 +42,7 @@ final class ReplayCheck {
 
   /** For the last run. It stays silent if only new code can have skipped a step. */
   void checkSkippedSteps() {
-    if ((hasBranches || workflow.failures.hasIncomplete()) && workflow.life.hasLaterSteps()) {
+    if (hasBranches && workflow.life.hasLaterSteps()) {
       warn("Job " + workflow.job.id() + " has skipped steps of an earlier run.");
     }
   }

@@ -5,7 +5,6 @@ import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.JobOutcome;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -49,7 +48,7 @@ final class SeenFailures {
     boolean inFuture;
 
     private final Thread thread = Thread.currentThread();
-    private final List<StackTraceElement> place = ownFrames();
+    private final List<CallSites.Frame> place = CallSites.probe.here();
     private Receiving receive; // Null unless this is its timeout.
     private String next = "";
     private int namesBefore;
@@ -58,15 +57,6 @@ final class SeenFailures {
       this.name = name;
       this.error = error;
       this.step = step;
-    }
-
-    /** A pool's next task has another outermost method, or has come to the same line again. */
-    private boolean isSameTask() {
-      if (thread != Thread.currentThread()) {
-        return false;
-      }
-      List<StackTraceElement> here = ownFrames();
-      return inFuture || !here.equals(place) && outermost(here).equals(outermost(place));
     }
   }
 
@@ -135,7 +125,7 @@ final class SeenFailures {
     handlerMoves += isHandler && !startsBranch ? 1 : 0;
     for (Seen one : seen) {
       boolean isOwn = one.thread == Thread.currentThread();
-      if (!one.next.isEmpty() || !(isHandler ? isOwn || !one.beside : one.isSameTask())
+      if (!one.next.isEmpty() || !(isHandler ? isOwn || !one.beside : isOwn && isSameTask(one))
           || isHandler && one.inFuture && startsBranch) {
         continue;
       }
@@ -151,14 +141,21 @@ final class SeenFailures {
     }
   }
 
+  /** In case of doubt it is, so that no retry repeats a step whose failure was handled. */
+  private boolean isSameTask(Seen one) {
+    if (one.inFuture) {
+      return true;
+    } else if (!CallSites.probe.works) {
+      workflow.job.warn(WarningKind.RUNTIME_PROBE_FAILED,
+          "The stacks of this JVM do not tell the tasks of a thread pool apart.");
+      return true;
+    }
+    return CallSites.probe.continues(one.place);
+  }
+
   /** The handler or a middleware has ended. */
   void checkPaths(Workflow.Point since) {
     after(since).stream().filter(one -> one.stored && one.next.isEmpty()).forEach(this::checkPath);
-  }
-
-  /** Returns whether the handler has got an error that was rebuilt only in part. */
-  boolean hasIncomplete() {
-    return seen.stream().anyMatch(one -> one.step != null && !one.step.isRebuilt());
   }
 
   void storeAll() {
@@ -289,14 +286,14 @@ final class SeenFailures {
         .map(name -> StepRows.row(StepKind.STEP_KIND_RESET, name));
   }
 
-  /** Ends a replay in which an incomplete error has led the handler elsewhere. */
+  /** Buries a job whose handler an incomplete error has led elsewhere. */
   private void checkPath(Seen one) {
     if (!one.step.isRebuilt() && !one.step.next().isEmpty() && !one.step.next().equals(one.next)
         && !workflow.isMarked() && !workflow.job.isCancelled()) {
-      workflow.warn(WarningKind.STEP_ERROR_NOT_REBUILT, one.name, "threw a " + one.step.type());
-      resets(one.name).forEach(rows::pend);
-      rows.note(one.name, StepRows.UNSTORED);
-      workflow.hide(Verdict.snooze(Duration.ZERO));
+      workflow.hide(Verdict.bury("a replay could not fully rebuild the " + one.step.type()
+          + " of the step \"" + one.name + "\", and the handler took another path. Catch the "
+          + "error inside the step, and return a value that describes it. To run the step again: "
+          + workflow.kickCommand(one.name)));
     }
   }
 
@@ -304,6 +301,10 @@ final class SeenFailures {
     if (workflow.allowsWaits && one.step != null && !one.stored) {
       one.stored = true;
       rows.pend(one.step.row(one.name));
+      if (one.step.isPartial()) {
+        workflow.warn(WarningKind.REPLAY_MAY_DIFFER, one.name,
+            "threw a " + one.step.type() + ", which is stored only in part");
+      }
       if (!ErrorClasses.isRegistered(one.error.getClass())) {
         workflow.warn(WarningKind.STEP_ERROR_CLASS_UNKNOWN, one.name,
             "threw a " + one.step.type() + ", which needs StepFailedException.register");
@@ -335,23 +336,9 @@ final class SeenFailures {
   }
 
   private String advice(String message, String step) {
-    String word = step.matches("[\\w./:@-]+") ? step : "'" + step.replace("'", "'\\''") + "'";
     return message.substring(0, Math.min(message.length(), MESSAGE_CHARS_MAX))
         + ". The handler has acted on the failure of the step \"" + step + "\", so a retry or a "
         + "kick does not repeat it. To run it again, throw Verdict.retry(...).because(error) from "
-        + "the handler, or run: holdfast jobs kick " + workflow.job.id() + " --step " + word;
-  }
-
-  /** Returns the application's frames below its call of this library. */
-  private static List<StackTraceElement> ownFrames() {
-    Set<String> entries = Set.of(Job.class.getName(), Handle.class.getName());
-    return Stream.of(new Throwable().getStackTrace())
-        .dropWhile(frame -> !entries.contains(frame.getClassName()))
-        .filter(frame -> !frame.getClassName().startsWith("java.")).toList();
-  }
-
-  private static String outermost(List<StackTraceElement> frames) {
-    return frames.stream().reduce((inner, outer) -> outer)
-        .map(frame -> frame.getClassName() + "." + frame.getMethodName()).orElse("");
+        + "the handler, or run: " + workflow.kickCommand(step);
   }
 }

@@ -19,8 +19,11 @@ public final class StepFailedException extends RuntimeException {
   /**
    * Lets all workers of this process throw this exact class in a replay. The copy has the message,
    * three causes, and the fields that are numbers, booleans, enums or short strings. Other fields,
-   * and those with names like token or header, are null. The JDK's most common exceptions are
-   * already registered.
+   * and those with names like token or header, are null, which causes the warning
+   * replay_may_differ. If the handler then takes another path, the job is buried.
+   *
+   * <p>The JDK's most common exceptions are already registered. So are the response errors of
+   * Spring's HTTP clients, which also keep their status.
    */
   public static void register(Class<? extends Exception> type) {
     ErrorClasses.register(Checks.present(type, "type"));

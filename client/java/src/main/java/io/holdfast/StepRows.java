@@ -10,6 +10,7 @@ import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
 import io.holdfast.v1.WorkResult;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,7 +26,7 @@ final class StepRows {
   static final String RECEIVE_COUNT = "receive_count";
   /** The name of a note with steps that came after a suspension. */
   static final String BRANCHES = "branches";
-  /** The text of the note for a step whose errors are not stored. */
+  /** The text of a note from a worker of 0.4.0, for a step whose errors are not stored. */
   static final String UNSTORED = "unstored";
   /** The name of an ON_ABORT row from before a restart. */
   static final String CARRIED = "carried";
@@ -155,6 +156,8 @@ final class StepRows {
   }
 
   List<Step> takePending() {
+    // An error is noted late. It must not count as the follower of a patch in its catch block.
+    pending.sort(Comparator.comparing(row -> row.getKind() != StepKind.STEP_KIND_ERROR));
     List<Step> taken = List.copyOf(pending);
     pending.clear();
     return taken;
@@ -164,6 +167,8 @@ final class StepRows {
     String name = row.getName();
     Stored step = steps.computeIfAbsent(name, unused -> new Stored());
     var at = new Position(row.getLogMicros(), count);
+    inbox.ids.addAll(row.getReceivedIdsList());
+    inbox.earlierIds.addAll(row.getReceivedIdsList());
     switch (row.getKind()) {
       case STEP_KIND_CALL -> step.call = Objects.requireNonNullElse(step.call, row);
       // A timer comes before all rows that have the time of its deadline.
@@ -182,10 +187,7 @@ final class StepRows {
       case STEP_KIND_CANCEL -> step.cancelled = true;
       case STEP_KIND_NOTE -> foldNote(name, text(row));
       case STEP_KIND_MESSAGE -> inbox.add(row, at);
-      case STEP_KIND_RESTART -> {
-        restart = row;
-        inbox.ids.addAll(row.getReceivedIdsList());
-      }
+      case STEP_KIND_RESTART -> restart = row;
       case STEP_KIND_ON_ABORT -> aborts += name.equals(CARRIED) ? 0 : 1;
       default -> { } // A newer server may have more kinds.
     }

@@ -8,6 +8,7 @@ import java.lang.reflect.Type;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 
@@ -22,6 +23,7 @@ final class StepRun<R> {
   private int attempts = 1;
   private boolean isAsync;
   private boolean blocksHandler;
+  private boolean isInDoubt; // The run has not yet reached a patch that precedes the step.
   private int handlerMoves; // when the function began
   private Writes writes = Writes.NONE;
   private CompletionStage<Boolean> commit; // Null without writes.
@@ -93,8 +95,7 @@ final class StepRun<R> {
       if (stored != null) {
         return CompletableFuture.completedFuture(replay(stored));
       }
-      CompletionStage<?> started = watched(() -> inside(function));
-      work = Checks.present(started, "the step's future").toCompletableFuture();
+      work = isInDoubt ? beginElsewhere(function) : begin(function);
     } catch (Exception | Error thrown) {
       if (stored != null) {
         return CompletableFuture.failedFuture(thrown);
@@ -106,6 +107,23 @@ final class StepRun<R> {
         .thenApplyAsync(this::store, Futures.CALLBACKS)
         .whenComplete((value, error) -> end())
         .copy();
+  }
+
+  private CompletableFuture<?> begin(Callable<? extends CompletionStage<?>> function)
+      throws Exception {
+    CompletionStage<?> started = watched(() -> inside(function));
+    return Checks.present(started, "the step's future").toCompletableFuture();
+  }
+
+  /** The calling thread may be the one that is on its way to the patch. */
+  private CompletableFuture<?> beginElsewhere(Callable<? extends CompletionStage<?>> function) {
+    return CompletableFuture.completedFuture(null).thenComposeAsync(none -> {
+      try {
+        return begin(function);
+      } catch (Exception error) {
+        throw new CompletionException(error);
+      }
+    }, Futures.CALLBACKS);
   }
 
   /** Returns the row that decides the step. Without one, {@link #end} must follow. */
@@ -120,6 +138,9 @@ final class StepRun<R> {
       }
       workflow.replayCheck.asks(name, isAsync, workflow.rows.get(name).end != null);
       if (workflow.rows.get(name).end != null) {
+        if (isAsync) {
+          workflow.path.noteFuture(workflow.rows.get(name).ended);
+        }
         return workflow.rows.get(name).end;
       } else if (job.isCancelled()) { // Another worker may have the job.
         throw new CancellationException(job + " was cancelled before the step \"" + name + "\"");
@@ -127,6 +148,7 @@ final class StepRun<R> {
         workflow.checkMark();
       }
       blocksHandler = !isAsync && workflow.branches.isHandlerThread();
+      isInDoubt = workflow.path.isInDoubt(name);
       failures.handlerIsInStep |= blocksHandler;
       handlerMoves = failures.handlerMoves;
       workflow.branches.runningSteps++;
@@ -136,6 +158,11 @@ final class StepRun<R> {
 
   /** Stores what precedes the step, and notes what its work writes in the thread's transaction. */
   private <V> V watched(Callable<V> work) throws Exception {
+    if (isInDoubt) {
+      synchronized (workflow) {
+        workflow.path.checkStep(name, blocksHandler);
+      }
+    }
     StepTransaction transaction = job.transaction.get();
     try {
       workflow.store.sendBefore(name, transaction != null);
@@ -200,7 +227,9 @@ final class StepRun<R> {
         rows.pend(StepRows.row(StepKind.STEP_KIND_ATTEMPT, name).setFailure(seen.step.report()));
         workflow.hide(decisive);
         workflow.checkMark();
-      } else if (ending.isFailure() && !rows.unstored.contains(name)) {
+      } else if (ending.isFailure() && rows.unstored.contains(name)) {
+        workflow.warn(WarningKind.STEP_ERROR_NOT_REBUILT, name, "threw a " + seen.step.type());
+      } else if (ending.isFailure()) {
         seen.step.setKnownRows(rows.count);
         seen.beside = failures.handlerIsInStep || failures.handlerMoves != handlerMoves;
         seen.inFuture = isAsync;

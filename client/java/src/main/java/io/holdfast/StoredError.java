@@ -23,6 +23,7 @@ final class StoredError {
       Pattern.compile("(?i)request|response|header|cookie|auth|token|secret|password");
   private static final Set<Class<?>> SCALARS = Set.of(String.class, Boolean.class, Integer.class,
       Long.class, Short.class, Byte.class, Double.class, Float.class, Character.class);
+  private static final String HTTP_STATUS = "org.springframework.http.HttpStatusCode";
   private static final int CHAIN_MAX = 4;
   private static final int FIELDS_MAX = 32;
   private static final int FIELD_CHARS_MAX = 256;
@@ -78,6 +79,15 @@ final class StoredError {
     json.put("next", name).put("joined", afterJoin);
   }
 
+  /** Returns whether something of the error or its causes is left out. */
+  boolean isPartial() {
+    boolean partial = json.has("partial");
+    for (JsonNode cause : json.path("wrapped")) {
+      partial |= cause.has("partial");
+    }
+    return partial;
+  }
+
   /** Returns false if {@link #rebuild} has left something out. */
   boolean isRebuilt() {
     return rebuilt;
@@ -114,8 +124,12 @@ final class StoredError {
       if (ErrorClasses.create(type, message) instanceof Exception error) {
         for (Field field : fields(error)) {
           JsonNode value = one.path("fields").get(field.getName());
+          JsonNode status = one.path("missing").path(field.getName()).path("value");
           if (value != null && isStored(field)) {
             field.set(error, JSON.treeToValue(value, field.getType()));
+          } else if (status.isInt() && isHttpStatus(field)) {
+            field.set(error,
+                field.getType().getMethod("valueOf", int.class).invoke(null, status.asInt()));
           }
         }
         if (cause != null) {
@@ -135,6 +149,7 @@ final class StoredError {
     ErrorClasses.noteThrown(error.getClass());
     ObjectNode json = JSON.createObjectNode().put("type", error.getClass().getName());
     ObjectNode kept = json.putObject("fields");
+    ObjectNode missing = JSON.createObjectNode();
     boolean partial;
     try {
       String message = error.getMessage();
@@ -145,14 +160,24 @@ final class StoredError {
         if (value != null && value.toString().length() <= FIELD_CHARS_MAX
             && kept.size() < FIELDS_MAX) {
           kept.set(field.getName(), value);
-        } else {
-          partial |= !field.trySetAccessible() || field.get(error) != null;
+        } else if (!field.trySetAccessible() || field.get(error) != null) {
+          partial = true;
+          if (isHttpStatus(field)) {
+            missing.putObject(field.getName())
+                .put("value", (int) field.getType().getMethod("value").invoke(field.get(error)));
+          } else if (missing.size() < FIELDS_MAX) {
+            missing.putObject(field.getName());
+          }
         }
       }
-    } catch (IllegalAccessException | RuntimeException unreadable) {
+    } catch (ReflectiveOperationException | RuntimeException unreadable) {
       partial = true;
     }
-    return partial ? json.put("partial", true) : json;
+    return partial ? json.put("partial", true).set("missing", missing) : json;
+  }
+
+  private static boolean isHttpStatus(Field field) {
+    return field.getType().getName().equals(HTTP_STATUS) && field.trySetAccessible();
   }
 
   private static boolean isStored(Field field) {

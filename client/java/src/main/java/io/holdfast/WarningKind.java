@@ -24,10 +24,6 @@ enum WarningKind {
       "A buried workflow had this dedup key. The new job takes it, and gets all further"
           + " messages for that key. To continue the buried workflow instead, cancel the new "
           + "job, and then kick the old one."),
-  KICKED_WITHOUT_KEY("kicked_without_key", true, true,
-      "A newer job has this workflow's dedup key. Both jobs will run, and messages for "
-          + "that key reach only the newer one. Cancel one of them. If you cancel the newer "
-          + "job before the kick, the old one gets its key back."),
   DEDUP_WINDOW_ENDED("dedup_window_ended", true, true,
       "An earlier job with this dedup key still waits, but its window has ended, so "
           + "both will run. To keep one job, use the dedup scope done. If you want both, set "
@@ -61,8 +57,8 @@ enum WarningKind {
           + "the batch stays failed and sends no on_success. If work waits for the batch's "
           + "success, start it yourself. A strict batch counts retries until it ends."),
   KICK_DOUBLES_JOB("kick_doubles_job", true, false,
-      "Another job has taken the buried job's dedup key, so both will run. If one run "
-          + "is enough, cancel one of them."),
+      "Another job has taken the buried job's dedup key, so both will run. Messages for"
+          + " that key reach only the other job. If one run is enough, cancel one of them."),
   CANCEL_BREAKS_ORDER("cancel_breaks_order", true, true,
       "The next job of the ordered group can start while the cancelled handler is still"
           + " running. Set the queue's cancel mode to wait (--cancel wait)."),

@@ -237,7 +237,10 @@ public final class WorkerBuilder {
     return this;
   }
 
-  /** Sets how long a cancelled handler may go on before it is abandoned. The default is 30 s. */
+  /**
+   * Sets how long a cancelled handler may go on before it is abandoned. The default is 30 s. After
+   * {@link Job#isCancelRequested}, a running step may go on until the handler's timeout.
+   */
   public WorkerBuilder grace(Duration limit) {
     grace = Checks.timeout(limit, "grace");
     return this;

@@ -35,6 +35,7 @@ final class Workflow {
   final SeenFailures failures = new SeenFailures(this);
   final WorkflowLife life = new WorkflowLife(this);
   final ReplayCheck replayCheck = new ReplayCheck(this);
+  final StoredPath path = new StoredPath(this);
   final StepStore store = new StepStore(this);
 
   private boolean suspended;
@@ -52,6 +53,7 @@ final class Workflow {
   /** It precedes the handler, so it needs no lock. */
   void load(List<Step> stored) {
     stored.forEach(rows::add);
+    path.load(stored);
     if (stored.size() == 1 && stored.get(0).getName().equals("child_starts_over")) {
       warn(WarningKind.CHILD_STARTS_OVER, job.info().getStep(), "has other data");
     }
@@ -73,6 +75,16 @@ final class Workflow {
 
   void warn(WarningKind kind, String step, String fact) {
     job.warn(kind, "The step \"" + step + "\" " + fact + ".");
+  }
+
+  /** Returns the shell command that makes the job forget a failed step or a patch. */
+  String kickCommand(String step) {
+    String word = step.matches("[\\w./:@-]+") ? step : "'" + step.replace("'", "'\\''") + "'";
+    return "holdfast jobs kick " + job.id() + " --step " + word;
+  }
+
+  synchronized boolean hasRunningStep() {
+    return branches.runningSteps > 0;
   }
 
   /** Stops the run below feature level 8. */
@@ -278,10 +290,10 @@ final class Workflow {
   }
 
   /**
-   * Waits for the running steps, which the next run would repeat. An interrupt ends that wait. Then
-   * it stores the rows that the attempt's last request could lose.
+   * Waits for the running steps, which the next run would repeat. An interrupt ends that wait,
+   * unless a cleanup may follow. Then it stores the rows that the last request could lose.
    */
-  void close(boolean hasReturned) {
+  void close(boolean hasReturned, boolean isSkip) {
     synchronized (this) {
       closed = true;
       try {
@@ -293,21 +305,34 @@ final class Workflow {
       } catch (InterruptedException cancelled) {
         Thread.currentThread().interrupt();
       }
+      outlastSteps();
       branches.release();
-      if (life.isRestarting() || hasReturned && !isMarked() && !job.isCancelled()) {
-        replayCheck.checkSkippedSteps();
+      boolean isLast = life.isRestarting() || hasReturned && !isMarked();
+      if (!job.isCancelled() && (suspended || isLast && !isMarked() && !isSkip)) {
+        path.checkEnd(isLast);
       }
-      if (!suspended && (isMarked() || !hasReturned || job.isCancelled())) {
-        failures.storeHandled();
-        failures.resetFatalTimeouts();
-      } else if (suspended ? life.isRestarting() || new Outgoing(this).loneSleep() != null
-          : rows.inbox.isUsed()) {
-        failures.storeAll(); // The server ignores these requests if a message has arrived.
-      } else {
+      if (!path.keepOnlySkip() && !noteLastRows(hasReturned)) {
         return;
       }
     }
     store.sendLast();
+  }
+
+  /** Returns false if the attempt's last request can carry all rows. */
+  private boolean noteLastRows(boolean hasReturned) {
+    if (life.isRestarting() || hasReturned && !isMarked() && !job.isCancelled()) {
+      replayCheck.checkSkippedSteps();
+    }
+    if (!suspended && (isMarked() || !hasReturned || job.isCancelled())) {
+      failures.storeHandled();
+      failures.resetFatalTimeouts();
+    } else if (suspended ? life.isRestarting() || new Outgoing(this).loneSleep() != null
+        : rows.inbox.isUsed()) {
+      failures.storeAll(); // The server ignores these requests if a message has arrived.
+    } else {
+      return false;
+    }
+    return true;
   }
 
   /** Returns the outcome that the mark demands, or null without a mark. */
@@ -336,11 +361,13 @@ final class Workflow {
   /** Adds the check for messages that have arrived meanwhile. */
   synchronized Outcome done(Outcome plain) {
     job.settler.rowCache.take(job.id());
-    if (rows.inbox.unread() > 0) {
+    boolean namesRows = job.info().getAllowsUnreadRows(); // The server then gives the warning.
+    if (!namesRows && rows.inbox.unread() > 0) {
       job.warn(WarningKind.MESSAGES_UNREAD,
           "Job " + job.id() + " has left " + rows.inbox.unread() + " messages unread.");
     }
     var check = rows.inbox.report(CompleteRequest.newBuilder().setSeenSteps(rows.count));
+    check.addAllUnreadRows(namesRows ? rows.inbox.unreadRows() : List.of());
     return rows.inbox.isUsed() ? plain.sentAs(check.build()) : plain;
   }
 
@@ -351,6 +378,21 @@ final class Workflow {
   private void awaitSteps() throws InterruptedException {
     while (branches.runningSteps > 0 && !job.isCancelled()) {
       wait();
+    }
+  }
+
+  /** A cancel that waits starts the cleanup when the lease ends, so no step may still run then. */
+  private void outlastSteps() {
+    boolean interrupted = false;
+    while (branches.runningSteps > 0 && job.cancelRequested) {
+      try {
+        wait();
+      } catch (InterruptedException cancelled) {
+        interrupted = true;
+      }
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
     }
   }
 

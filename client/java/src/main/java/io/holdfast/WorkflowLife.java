@@ -63,8 +63,9 @@ final class WorkflowLife {
   }
 
   boolean patched(String patch) {
-    String name = StepNames.check("patched:" + Checks.nonEmpty(patch, "name"));
+    String name = StepNames.check(StoredPath.PATCH + Checks.nonEmpty(patch, "name"));
     synchronized (workflow) {
+      workflow.path.reach(name);
       workflow.require("patched").admit(name);
       if (rows.get(name).end == null) {
         rows.pend(StepRows.row(StepKind.STEP_KIND_CHOICE, name, ResultFormat.RESULT_FORMAT_JSON,
@@ -125,12 +126,12 @@ final class WorkflowLife {
   /** Returns the rows with which the job begins again. It needs the workflow's lock. */
   List<Step> restartRows() {
     var kept = new ArrayList<Step>();
-    var ids = new ArrayList<>(rows.restart.getReceivedIdsList());
+    var ids = new ArrayList<>(rows.inbox.earlierIds);
     for (Inbox.Item item : rows.inbox.items) {
-      if (!item.taken) {
-        kept.add(item.row.toBuilder().clearTime().clearLogMicros().build());
-      } else if (!item.row.getMessageId().isEmpty()) {
+      if (item.taken && !item.row.getMessageId().isEmpty()) {
         ids.add(item.row.getMessageId());
+      } else if (!item.taken && !workflow.job.info().getAllowsUnreadRows()) {
+        kept.add(item.row.toBuilder().clearTime().clearLogMicros().build());
       }
     }
     Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")

@@ -27,13 +27,22 @@ class Interpreter {
 
   record Program(String id, String last, JsonNode body) {}
 
+  record Response(String body) {}
+
   static final class Declined extends Exception {
     private static final long serialVersionUID = 1;
 
-    Declined(String step) {
+    final int status;
+    final transient Response response; // Null without a status.
+
+    Declined(String step, int status) {
       super(step);
+      this.status = status;
+      response = status == 0 ? null : new Response("empty");
     }
   }
+
+  static volatile Client client;
 
   final Job<Program> job;
   final Map<String, Handle<?>> handles = new ConcurrentHashMap<>();
@@ -48,6 +57,7 @@ class Interpreter {
 
   static void work(String[] arguments, Function<Job<Program>, Interpreter> create) {
     try (Client hf = Client.builder(arguments[0]).build()) {
+      client = hf;
       Worker.builder(hf).concurrency(16).handleWithResult(arguments[1], Program.class,
           job -> create.apply(job).run(job.data().body(), job.data().last())).build().run();
     }
@@ -88,6 +98,11 @@ class Interpreter {
     throw error;
   }
 
+  /** Returns what a catch block appends to the value of a step's error. */
+  String read(JsonNode op, Declined error) {
+    return "";
+  }
+
   String perform(JsonNode op, String last) throws Exception {
     return switch (op.get("op").asText()) {
       case "start" -> {
@@ -98,7 +113,7 @@ class Interpreter {
       case "step" -> step(op, () -> {
         System.out.print(job.data().id() + " " + name(op) + " " + last + "\n");
         if (count(op) <= op.path("fails").asInt()) {
-          throw new Declined(name(op));
+          throw new Declined(name(op), op.path("status").asInt());
         }
         return name(op) + "(" + last + ")";
       });
@@ -124,7 +139,7 @@ class Interpreter {
     };
   }
 
-  private String run(JsonNode ops, String first) throws Exception {
+  String run(JsonNode ops, String first) throws Exception {
     String last = first;
     for (JsonNode op : ops) {
       last = perform(op, last);
@@ -136,7 +151,7 @@ class Interpreter {
     try {
       return run(op.get("body"), last);
     } catch (Declined error) {
-      return run(op.get("catch"), "declined:" + error.getMessage());
+      return run(op.get("catch"), "declined:" + error.getMessage() + read(op, error));
     } catch (RuntimeException error) {
       return run(op.get("catch"), caught(error));
     }
@@ -155,7 +170,7 @@ class Interpreter {
     return futures.stream().map(CompletableFuture::join).collect(Collectors.joining("+"));
   }
 
-  private int count(JsonNode op) {
+  int count(JsonNode op) {
     return COUNTS.merge(job.data().id() + " " + name(op), 1, Integer::sum);
   }
 

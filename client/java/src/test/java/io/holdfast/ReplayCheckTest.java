@@ -90,7 +90,7 @@ class ReplayCheckTest extends WithWorkflow {
 
   @Test
   void lostFieldWarnsIfItMattersAfterTheNextStep() {
-    expectWarnings(1, "has skipped steps", job -> {
+    expectWarnings(1, "[replay_left_path]", job -> {
       var error = assertThrows(BankException.class, () -> job.step("card", Void.class, () -> {
         throw new BankException(402, "hunter2");
       }));

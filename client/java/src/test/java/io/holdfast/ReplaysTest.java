@@ -82,14 +82,66 @@ class ReplaysTest extends WithWorkflow {
   }
 
   @Test
-  void stepRepeatsIfItsIncompleteErrorLeadsElsewhere() {
-    drain(job -> {
+  void incompleteErrorThatLeadsElsewhereBuriesAndRepeatsOnlyOnRequest() {
+    ReturningHandler<String> handler = job -> {
       act(job, decline(job).authToken == null ? "wrong" : "wallet", 0);
       job.sleep(DAYS);
       return "paid";
-    });
+    };
+    try (var log = new Log()) {
+      drain(handler);
+      assertEquals(1, log.with("is stored only in part").size());
+    }
+    expectBuried("inside the step");
+    expectBuried("holdfast jobs kick " + root + " --step card");
+    kick(root);
+    drain(handler);
+    assertEquals(List.of("card", "wallet"), ran);
+    assertEquals(List.of(), steps(StepKind.STEP_KIND_NOTE));
+    hf.kickStep(root, "card");
+    drain(handler);
     assertEquals("paid", result());
     assertEquals(List.of("card", "wallet", "card"), ran);
+  }
+
+  @Test
+  void stepThatAnOldWorkerHasMarkedKeepsRepeating() {
+    try (var log = new Log()) {
+      drain(job -> {
+        if (ran.isEmpty()) {
+          job.workflow("test").rows.note("card", StepRows.UNSTORED);
+        }
+        decline(job);
+        job.sleep(DAYS);
+        return "done";
+      });
+      assertEquals(1, log.with("[step_error_not_rebuilt]").size());
+    }
+    assertEquals(List.of("card", "card"), ran);
+  }
+
+  @Test
+  void brokenStackProbeWarnsAndRepeatsNoHandledStep() {
+    CallSites real = CallSites.probe;
+    CallSites.probe = new CallSites(List::of);
+    var pool = Executors.newSingleThreadExecutor();
+    try (var log = new Log()) {
+      drain(worker(job -> act(job, "flight", 0) && pool.submit(() -> {
+        try {
+          return act(job, "hotel", 1);
+        } catch (IOException full) {
+          act(job, "undo", 0);
+          throw full;
+        }
+      }).get()).maxAttempts(2));
+      assertEquals(1, log.with("[runtime_probe_failed]").size());
+    } finally {
+      CallSites.probe = real;
+      pool.shutdown();
+    }
+    assertTrue(real.works);
+    expectBuried("--step hotel");
+    assertEquals(List.of("flight", "hotel", "undo"), ran);
   }
 
   @Test
@@ -278,10 +330,11 @@ class ReplaysTest extends WithWorkflow {
     assertEquals(new JobMessage.Sent(root, false), send.apply("b/c"));
     drainNow(cart.get());
     send.apply("a");
-    assertEquals(new DrainResult(1, 0, 0, 0), drain(cart.get()));
+    // The late message starts a successor, which has a child too.
+    assertEquals(new DrainResult(3, 0, 0, 0), drain(cart.get()));
     assertEquals(root + "/key/a{}" + root + "@1/key/b%2Fc{}", result());
-    assertEquals(List.of("end", "end"), ran);
-    assertEquals(1, hf.getJob(root, String.class).info().getUnreadMessages());
+    assertEquals(List.of("end", "end", "end"), ran);
+    assertEquals(0, hf.getQueue("root").getCounts().getTotalUnreadMessages());
   }
 
   @Test
@@ -388,7 +441,6 @@ class ReplaysTest extends WithWorkflow {
       }
       drain(handler);
       assertEquals(1, log.with("messages_unread").size());
-      assertEquals(1, log.with("has left 2 messages").size());
       assertEquals(1, log.with("on_abort_replaced").size());
     }
   }
