@@ -24,7 +24,12 @@ import java.util.function.Supplier;
 import org.h2.jdbc.JdbcConnection;
 import org.hibernate.Session;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
@@ -39,6 +44,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 @SpringBootTest(properties = {
     "spring.datasource.url=jdbc:h2:mem:pending;DB_CLOSE_DELAY=-1",
     "spring.datasource.driver-class-name=shop.PendingTest$FaultyDriver"})
+@ExtendWith(OutputCaptureExtension.class)
 class PendingTest extends TransactionCase {
   /** Its connections stay valid after a failed commit, as if the driver had reconnected. */
   public static class FaultyDriver extends org.h2.Driver {
@@ -103,13 +109,14 @@ class PendingTest extends TransactionCase {
   }
 
   @Test
-  void jobsWaitForTheCommit() {
+  void jobsWaitForTheCommit(CapturedOutput log) {
     jpa.executeWithoutResult(transaction -> {
       jobs.enqueue("mail", "anna");
       jobs.enqueueAll("mail", List.of("ben", "cleo"));
       assertThat(counts().getPending()).isEqualTo(3);
     });
     assertThat(mails()).containsExactly("anna", "ben", "cleo");
+    assertThat(log).doesNotContain(BrokenProbe.WARNING);
   }
 
   @Test
@@ -191,8 +198,33 @@ class PendingTest extends TransactionCase {
     assertThat(customers()).hasSize(6).containsExactlyInAnyOrderElementsOf(mails());
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"commitMethod", "holderSetter", "sessionField"})
+  void brokenProbeWarnsAndLosesNoJob(String name, CapturedOutput log) {
+    try (var probe = new BrokenProbe(name)) {
+      failCommits(new SQLTransientConnectionException("the driver has reconnected", "25S03"));
+      loseResponseAfterAJpaCallback();
+      for (TransactionTemplate transactions : List.of(jpa, jdbc(PROPAGATION_REQUIRED))) {
+        transactions.executeWithoutResult(transaction -> signUp("kept " + customers().size()));
+        transactions.executeWithoutResult(transaction -> {
+          signUp("rolled back");
+          transaction.setRollbackOnly();
+        });
+      }
+    }
+    holdfast.advance(Duration.ofSeconds(61));
+    assertThat(customers()).hasSize(6).containsExactlyInAnyOrderElementsOf(mails());
+    assertThat(log).contains(BrokenProbe.WARNING);
+  }
+
   @Test
   void jobOfAJpaCallbackSurvivesALostResponse() {
+    loseResponseAfterAJpaCallback();
+    holdfast.advance(Duration.ofSeconds(61));
+    assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
+  }
+
+  private void loseResponseAfterAJpaCallback() {
     var afterFlush = new Synchronization() {
       @Override
       public void beforeCompletion() {
@@ -206,8 +238,6 @@ class PendingTest extends TransactionCase {
     assertThatThrownBy(() -> jpa.executeWithoutResult(transaction ->
         ((Session) entities.getDelegate()).getTransaction().registerSynchronization(afterFlush)))
         .hasRootCauseMessage("reconnected");
-    holdfast.advance(Duration.ofSeconds(61));
-    assertThat(mails()).isEqualTo(customers()).containsExactly("anna");
   }
 
   private static <T> T replacing(Class<T> type, T real, String name, Supplier<Object> result) {

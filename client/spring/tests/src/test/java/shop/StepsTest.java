@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -82,6 +84,26 @@ class StepsTest extends ShopCase {
     assertThat(SEEN).containsExactly("anna", "charge", "anna", "done");
     assertThat(customers()).containsExactly("anna");
     assertThat(log).containsPattern("anna. is not stored.*step_rolled_back");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"commitMethod", "holderSetter", "sessionField"})
+  void brokenProbeWarnsAndStoresOnlyCommittedSteps(String name, CapturedOutput log) {
+    try (var probe = new BrokenProbe(name)) {
+      run(job -> {
+        jpa.executeWithoutResult(transaction -> {
+          insert(job, "anna");
+          if (SEEN.size() == 1) {
+            throw new IllegalStateException("deadlock");
+          }
+        });
+        job.sleep(Duration.ofDays(1));
+        SEEN.add("done");
+      });
+    }
+    assertThat(SEEN).containsExactly("anna", "anna", "done");
+    assertThat(customers()).containsExactly("anna");
+    assertThat(log).contains(BrokenProbe.WARNING);
   }
 
   @Test

@@ -10,7 +10,6 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
@@ -25,7 +24,6 @@ import org.springframework.util.ClassUtils;
  */
 final class CommitWatch {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
-  private static final String SESSION_CONNECTION = "physicalConnection";
   private static final String POSTGRES = "org.postgresql.core.BaseConnection";
   private static final boolean HAS_POSTGRES =
       ClassUtils.isPresent(POSTGRES, CommitWatch.class.getClassLoader());
@@ -35,7 +33,7 @@ final class CommitWatch {
   private final List<Runnable> atStop = new ArrayList<>();
   private boolean hasRolledBack;
   private boolean isInDoubt;
-  private boolean missesJpaCommit;
+  private boolean missesCommit;
 
   /** Watches the thread's connections, as far as reflection reaches them. */
   CommitWatch() {
@@ -65,12 +63,17 @@ final class CommitWatch {
 
   /** Returns whether a commit that Spring reports as failed may have happened. */
   boolean isInDoubt() {
-    return isInDoubt || missesJpaCommit;
+    return isInDoubt || missesCommit;
   }
 
   private void watchJdbc(ConnectionHolder holder) {
-    if ((boolean) StepWatch.call(holder, "isTransactionActive")) { // JPA commits elsewhere.
-      replace(holder.getConnection(), one -> StepWatch.call(holder, "setConnection", one));
+    try {
+      if ((boolean) StepWatch.call(holder, "isTransactionActive")) { // JPA commits elsewhere.
+        replace(holder.getConnection(), one -> Internals.setHolderConnection(holder, one));
+      }
+    } catch (RuntimeException changed) {
+      missesCommit = true;
+      throw Internals.failedFor(holder, changed);
     }
   }
 
@@ -79,20 +82,19 @@ final class CommitWatch {
       watchHibernate(StepWatch.call(entities, "getDelegate"));
     } catch (RuntimeException otherProvider) {
       // Under JTA, whose status is reliable, getTransaction throws.
-      missesJpaCommit |=
+      missesCommit |=
           (boolean) StepWatch.call(StepWatch.call(entities, "getTransaction"), "isActive");
     }
   }
 
   private void watchHibernate(Object session) {
-    var fields = new DirectFieldAccessor(
-        StepWatch.call(StepWatch.call(session, "getJdbcCoordinator"), "getLogicalConnection"));
-    if (fields.getPropertyValue(SESSION_CONNECTION) instanceof Connection real) {
+    Connection real = Internals.sessionConnection(session);
+    if (real != null) {
       replace(real, one -> {
         // After a failed flush, Hibernate may have given its connection back to the pool.
-        if (fields.getPropertyValue(SESSION_CONNECTION) instanceof Connection held
-            && held.equals(real)) {
-          fields.setPropertyValue(SESSION_CONNECTION, one);
+        Connection held = Internals.sessionConnection(session);
+        if (held != null && held.equals(real)) {
+          Internals.setSessionConnection(session, one);
         }
       });
     }

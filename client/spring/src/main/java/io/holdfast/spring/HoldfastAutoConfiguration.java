@@ -41,6 +41,7 @@ public final class HoldfastAutoConfiguration {
   HoldfastAutoConfiguration(ConfigurableApplicationContext context, ObjectProvider<TestNode> node) {
     this.context = context;
     settings = HoldfastProperties.read(context.getEnvironment());
+    Internals.silenced = settings.silenceWarnings().contains(Internals.WARNING);
     testNode = node.getIfAvailable();
   }
 

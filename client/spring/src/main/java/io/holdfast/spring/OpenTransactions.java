@@ -2,7 +2,6 @@ package io.holdfast.spring;
 
 import java.util.function.Supplier;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.transaction.support.TransactionSynchronizationUtils;
 
 /** Detects an enqueue of the Client bean that bypasses the thread's transaction by mistake. */
 final class OpenTransactions {
@@ -19,7 +18,7 @@ final class OpenTransactions {
     return TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive()
         && !TransactionSynchronizationManager.isCurrentTransactionReadOnly()
-        && !hasEnded();
+        && !(Internals.readsStacks() && Internals.isAfterEnd());
   }
 
   static <T> T bypass(Supplier<T> enqueue) {
@@ -34,17 +33,9 @@ final class OpenTransactions {
   /**
    * Counts the transactions whose last callbacks, such as event listeners, are running.
    * Once a callback has called a transactional method, only the stack shows that they have ended.
+   * Without a readable stack, all have ended, so that no job waits for a commit that never comes.
    */
   static long endedOnStack() {
-    return StackWalker.getInstance().walk(frames -> frames.filter(frame ->
-        frame.getClassName().equals(TransactionSynchronizationUtils.class.getName())
-            && frame.getMethodName().equals("invokeAfterCompletion")).count());
-  }
-
-  /** Spring still reports a transaction as active in the callbacks after its commit. */
-  private static boolean hasEnded() {
-    return StackWalker.getInstance().walk(frames -> frames.anyMatch(frame ->
-        frame.getClassName().equals(TransactionSynchronizationUtils.class.getName())
-            && frame.getMethodName().startsWith("invokeAfter")));
+    return Internals.readsStacks() ? Internals.completionsOnStack() : Long.MAX_VALUE;
   }
 }

@@ -11,7 +11,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.ReactiveTransactionManager;
@@ -29,7 +28,6 @@ final class StepWatch implements StepTransaction {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastWorker.class);
   private static final boolean HAS_JDBC = ClassUtils.isPresent(
       "org.springframework.jdbc.datasource.ConnectionHolder", StepWatch.class.getClassLoader());
-  private static final String SESSION_CONNECTION = "physicalConnection";
 
   private interface Probe {
     void run() throws SQLException;
@@ -112,11 +110,11 @@ final class StepWatch implements StepTransaction {
       return;
     }
     Connection proxy = SqlWatch.around(real, this::note);
-    call(holder, "setConnection", proxy);
+    Internals.setHolderConnection(holder, proxy);
     atStop.add(() -> {
       // If the step keeps the proxy, Spring must recognize it later, or would close the connection.
       if (!holder.isOpen() && holder.getConnection() == proxy) {
-        call(holder, "setConnection", real);
+        Internals.setHolderConnection(holder, real);
       }
     });
   }
@@ -126,14 +124,14 @@ final class StepWatch implements StepTransaction {
       note(Writes.UNKNOWN);
       return;
     }
-    Object logical = call(call(session, "getJdbcCoordinator"), "getLogicalConnection");
-    var fields = new DirectFieldAccessor(logical);
-    var real = (Connection) call(logical, "getPhysicalConnection");
+    Connection held = Internals.sessionConnection(session);
+    Connection real = held != null
+        ? held : (Connection) call(Internals.logical(session), "getPhysicalConnection");
     Connection proxy = SqlWatch.around(real, this::note);
-    fields.setPropertyValue(SESSION_CONNECTION, proxy);
+    Internals.setSessionConnection(session, proxy);
     atStop.add(() -> {
-      if (fields.getPropertyValue(SESSION_CONNECTION) == proxy) {
-        fields.setPropertyValue(SESSION_CONNECTION, real);
+      if (Internals.sessionConnection(session) == proxy) {
+        Internals.setSessionConnection(session, real);
       } else {
         note(Writes.UNKNOWN);
       }

@@ -12,14 +12,12 @@ import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Releases or cancels the pending jobs of one transaction. Bound to its thread. */
 final class TransactionJobs implements TransactionSynchronization {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
-  private static final String MANAGER = AbstractPlatformTransactionManager.class.getName();
 
   /** The state at a savepoint. */
   private record Mark(int jobs, HoldfastException failure) {}
@@ -28,6 +26,7 @@ final class TransactionJobs implements TransactionSynchronization {
   private final Map<Object, Mark> savepoints = new IdentityHashMap<>();
   private HoldfastException failure; // Of an enqueue. It forbids the commit.
   private CommitWatch commit; // Null until the commit begins, and without JDBC.
+  private boolean isCompleting; // Whether Spring has called beforeCompletion.
   private boolean succeeded;
 
   private TransactionJobs() {}
@@ -95,8 +94,9 @@ final class TransactionJobs implements TransactionSynchronization {
   /** Handles a failure in another beforeCommit callback. Spring ignores exceptions from here. */
   @Override
   public void beforeCompletion() {
+    isCompleting = true;
     try {
-      if (failure != null && HoldfastTemplate.HAS_JDBC && phase().equals("processCommit")
+      if (failure != null && HoldfastTemplate.HAS_JDBC && mayBeCommitting()
           && JdbcTransactions.undoBeforeCommit()) {
         cancelFrom(0);
       }
@@ -133,8 +133,7 @@ final class TransactionJobs implements TransactionSynchronization {
   }
 
   private void watchCommit() {
-    if (HoldfastTemplate.HAS_JDBC && commit == null && !jobs.isEmpty()
-        && phase().equals("processCommit")) {
+    if (HoldfastTemplate.HAS_JDBC && commit == null && !jobs.isEmpty() && mayBeCommitting()) {
       commit = new CommitWatch();
     }
   }
@@ -150,16 +149,19 @@ final class TransactionJobs implements TransactionSynchronization {
    * The status misleads when the connection breaks. A failed rollback is UNKNOWN, although nothing
    * can commit. With JPA, a commit whose response was lost is ROLLED_BACK.
    */
-  private static boolean hasRolledBack(int status) {
-    return phase().equals("processRollback") || status == STATUS_ROLLED_BACK
+  private boolean hasRolledBack(int status) {
+    if (Internals.readsStacks() && Internals.isRollingBack()) {
+      return true;
+    } else if (!Internals.readsStacks() && !isCompleting) {
+      return false; // The job was added during a commit, which nothing has watched.
+    }
+    return status == STATUS_ROLLED_BACK
         && !(HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasBrokenConnection());
   }
 
-  private static String phase() {
-    return StackWalker.getInstance().walk(frames -> frames
-        .filter(one -> one.getClassName().equals(MANAGER))
-        .map(StackWalker.StackFrame::getMethodName)
-        .filter(name -> name.startsWith("process")).findFirst().orElse(""));
+  /** Spring's callbacks do not say so for a job that is added during the commit. */
+  private boolean mayBeCommitting() {
+    return Internals.readsStacks() ? Internals.isCommitting() : isCompleting;
   }
 
   private static Optional<TransactionJobs> current() {
