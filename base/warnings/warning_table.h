@@ -35,11 +35,6 @@ inline constexpr WarningKind kWarnBuriedKeyTaken = {
     "A buried workflow had this dedup key. The new job takes it, and gets all further"
     " messages for that key. To continue the buried workflow instead, cancel the new "
     "job, and then kick the old one."};
-inline constexpr WarningKind kWarnKickedWithoutKey = {
-    "kicked_without_key", "0.5.0", true, true,
-    "A newer job has this workflow's dedup key. Both jobs will run, and messages for "
-    "that key reach only the newer one. Cancel one of them. If you cancel the newer "
-    "job before the kick, the old one gets its key back."};
 inline constexpr WarningKind kWarnDedupWindowEnded = {
     "dedup_window_ended", "0.4.0", true, true,
     "An earlier job with this dedup key still waits, but its window has ended, so "
@@ -82,8 +77,8 @@ inline constexpr WarningKind kWarnBatchStaysFailed = {
     "success, start it yourself. A strict batch counts retries until it ends."};
 inline constexpr WarningKind kWarnKickDoublesJob = {
     "kick_doubles_job", "0.4.0", true, false,
-    "Another job has taken the buried job's dedup key, so both will run. If one run "
-    "is enough, cancel one of them."};
+    "Another job has taken the buried job's dedup key, so both will run. Messages for"
+    " that key reach only the other job. If one run is enough, cancel one of them."};
 inline constexpr WarningKind kWarnCancelBreaksOrder = {
     "cancel_breaks_order", "0.4.0", true, true,
     "The next job of the ordered group can start while the cancelled handler is still"
@@ -460,7 +455,6 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayedJobOvertaken,
     &kWarnCleanupPending,
     &kWarnBuriedKeyTaken,
-    &kWarnKickedWithoutKey,
     &kWarnDedupWindowEnded,
     &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,

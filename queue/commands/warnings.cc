@@ -7,7 +7,6 @@
 #include <string_view>
 #include <variant>
 
-#include "queue/commands/buried_keys.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
@@ -151,18 +150,8 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
   }
 }
 
-void WarnOfDisplacedKey(const Job& job, const MachineParts& machine, FoundWarnings* found) {
-  const std::string key = DisplacedKeyOf(job, machine);
-  if (key.empty()) return;
-  const QueueState& queue = *machine.tables.queues.FindOwner(job);
-  const KeyForecast forecast = ForecastKey(queue, SpecOfDisplacedKey(key), machine);
-  if (forecast.owner == JobId() && forecast.yields == nullptr) return;
-  WarnOnce(WarningCause::kKickedWithoutKey, queue.record.name, found);
-}
-
 void WarnOfKickedJob(const JobNode* node, const MachineParts& machine, FoundWarnings* found) {
   if (node == nullptr || node->job.state != JobState::kBuried) return;
-  WarnOfDisplacedKey(node->job, machine, found);
   const BatchNode* const batch = machine.tables.FindBatchOf(node->job);
   if (batch == nullptr || machine.tables.queues.FindOwner(node->job) == nullptr) return;
   const BatchRow& row = batch->row;

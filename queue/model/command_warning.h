@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/types.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/queue_options.h"
 
 namespace holdfast {
@@ -30,11 +31,10 @@ enum class WarningCause : uint8_t {
   // other details to a retry.
   kRequestIdReused = 10,
   kBuriedKeyTaken = 11,
-  kKickedWithoutKey = 12,
-  kMessagesUnread = 13,
-  kStepsNearLimit = 14,
+  kMessagesUnread = 12,
+  kStepsNearLimit = 13,
 };
-inline constexpr size_t kWarningCauses = 15;
+inline constexpr size_t kWarningCauses = 14;
 // The bits of Rejections::causes that a shard knows below kLevelOfKeptKeys.
 inline constexpr uint32_t kCausesOfLevel8 = (1 << 10) - 1;
 
@@ -58,6 +58,11 @@ struct Rejections {
   void Add(WarningCause cause) { causes |= uint32_t{1} << static_cast<int>(cause); }
   bool operator==(const Rejections&) const = default;
 };
+
+inline FeatureLevel LevelOfRejections(Rejections rejects) {
+  if (rejects.causes > kCausesOfLevel8) return kLevelOfKeptKeys;
+  return rejects == Rejections() ? kFirstLevel : kLevelOfWarnings;
+}
 
 // True if the queue promises the order within each group.
 inline bool IsOrdered(const QueueOptions& options) {

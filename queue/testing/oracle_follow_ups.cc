@@ -116,6 +116,8 @@ Outcome Oracle::Do(const CompleteCommand& command) {
   const bool keeps_record = TimeToKeep(*held, *QueueOf(*held)) > LogDuration();
   const std::string source = QueueOf(*held)->name;
   const BatchId batch = held->tie == BatchTie::kPending ? BatchOf(*held) : BatchId();
+  if (command.successor.has_value() && command.successor->job.queue != source)
+    return Just(OutcomeCode::kInvalidArgument);
   for (const AddressedJob& job : command.follow_ups) {
     if (job.joins_batch && batch != BatchId() && job.queue != source) {
       return Just(OutcomeCode::kInvalidArgument);

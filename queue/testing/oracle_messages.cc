@@ -39,11 +39,12 @@ ItemOutcome Oracle::StartSuccessor(const CompleteCommand& command) {
     return entry.second.job == command.held.job && entry.second.key == spec.dedup_key &&
            entry.second.expires != LogTime::Never();
   });
-  ItemOutcome item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone});
+  ItemOutcome item =
+      EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone, .is_from_producer = false});
   const Job* const owner = item.state_known ? Find(item.job) : nullptr;
   if (item.deduplicated && (owner == nullptr || owner->is_cancelled || owner->awaits_outbox)) {
     spec.dedup_key = {};
-    item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone});
+    item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone, .is_from_producer = false});
   }
   if (item.code != OutcomeCode::kOk) return item;
   Use("successor gets messages");

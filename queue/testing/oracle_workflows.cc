@@ -30,6 +30,7 @@ bool Oracle::IsWellFormedComplete(const CompleteCommand& command) {
   const CompleteMode mode = command.mode;
   if (command.delay.value_or(LogDuration()) < LogDuration()) return false;
   if (command.steps.size() > (mode == CompleteMode::kDelete ? 0 : 20'000)) return false;
+  if (command.successor.has_value() && !CanTravel(command.successor->job)) return false;
   if (mode < CompleteMode::kSuspend) return AreValidFollowUps(command.follow_ups, 10'000);
   const size_t children = CountChildren(command);
   const auto cancels = static_cast<size_t>(

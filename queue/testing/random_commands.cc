@@ -137,7 +137,8 @@ class Generator {
       if (UsesWorkflows()) workflows_.AddTo(&body);
       if (UsesWorkflows() && level8_) workflows_.AddWaitsTo(&body);
       if (UsesWorkflows() && level8_) workflows_.AddMessagesTo(&body);
-      if (UsesWorkflows() && UsesLevel9()) workflows_.AddSuccessorTo(&body);
+      if (UsesWorkflows() && UsesLevel9() && expiring_ == Expiring::kPromptly)
+        workflows_.AddSuccessorTo(&body);
       if (level6_) std::visit([this](auto& command) { this->AddConditions(&command); }, body);
       if (auto* const push = std::get_if<SettlePushCommand>(&body); push != nullptr && level8_) {
         if (const LeaseRef next = DrawLease(); next.job != JobId()) push->next = next;

@@ -9,7 +9,6 @@
 #include <variant>
 #include <vector>
 
-#include "queue/commands/commands.h"
 #include "queue/model/workflow.h"
 #include "queue/testing/text.h"
 
@@ -128,7 +127,7 @@ void RandomWorkflows::AddSuccessorTo(CommandBody* body) {
   AddressedJob next = follow_up_();
   QueueRecord queue;
   if (!oracle_.FindQueue(next.queue, &queue) || queue.id != job->queue) return;
-  if (!IsValidSpec(next.spec) || next.spec.buried || next.spec.past.has_value()) return;
+  if (next.spec.buried || next.spec.past.has_value()) return;
   if (next.spec.dedup_key.empty()) next.spec.dedup_key = "k1";
   next.spec.on_repeat = OnRepeat::kKeep;
   complete->successor = SuccessorJob{next, {"\x0c", "\x0d"}};

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "queue/model/workflow.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"
 
@@ -33,7 +34,8 @@ inline std::optional<JobKeyQuery> QueryForRivalOf(const JobView& view) {
 inline std::string DescribeRival(const JobView& buried, const JobsPart& found) {
   if (found.jobs.empty()) return "";
   const Job& other = found.jobs.front().job;
-  if (other.id == buried.job.id || other.state == JobState::kBuried || other.is_cancelled)
+  if (other.id == buried.job.id || (other.state == JobState::kBuried && !IsBuriedWithKey(other)) ||
+      other.is_cancelled)
     return "";
   return absl::StrCat("Job ", other.id.value(), " has the key of job ", buried.job.id.value(), ".");
 }

@@ -101,7 +101,7 @@ TEST(WireFields, AGrantWithSeveralAttributesParsesToItsMessage) {
 }
 
 // AppendGrant lists the fields itself. Decide whether a grant has the new one, and extend both.
-TEST(WireFields, JobHasNoNewField) { EXPECT_EQ(v1::Job::descriptor()->field_count(), 53); }
+TEST(WireFields, JobHasNoNewField) { EXPECT_EQ(v1::Job::descriptor()->field_count(), 54); }
 
 TEST(WireFields, AnAcknowledgementHasTheBytesOfItsMessage) {
   Prng prng(3);

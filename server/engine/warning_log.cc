@@ -19,7 +19,7 @@ constexpr const WarningKind* kKindsOfCauses[] = {
     &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
     &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending,
     &kWarnDedupWindowEnded,    &kWarnRequestIdReused,   &kWarnBuriedKeyTaken,
-    &kWarnKickedWithoutKey,    &kWarnMessagesUnread,    &kWarnStepsNearLimit};
+    &kWarnMessagesUnread,      &kWarnStepsNearLimit};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {

@@ -129,7 +129,7 @@ class EnqueueEncoder {
   // See Command::rejects. Call it at most once, at any time.
   void Reject(Rejections rejects) {
     rejects_ = rejects;
-    if (rejects != Rejections()) Needs(kLevelOfWarnings);
+    Needs(LevelOfRejections(rejects));
   }
 
   // The command has something that replicas below `level` cannot read.

@@ -184,8 +184,7 @@ FeatureLevel LevelNeededBy(const Command& command) {
       },
       command.body);
   if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
-  if (command.rejects != Rejections()) level = std::max(level, kLevelOfWarnings);
-  if (command.rejects.causes > kCausesOfLevel8) level = std::max(level, kLevelOfKeptKeys);
+  level = std::max(level, LevelOfRejections(command.rejects));
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 

@@ -49,5 +49,16 @@ TEST(CommandTail, WarningsReturnInTheOutcome) {
   EXPECT_TRUE(DecodeOutcome(bytes).value().warnings == outcome.warnings);
 }
 
+TEST(CommandTail, EachRejectedCauseFitsItsLevelOrIsDropped) {
+  for (uint32_t cause = 0; cause < kWarningCauses; ++cause) {
+    const uint32_t causes = 1 | 1U << cause;
+    std::string bytes = EnqueueThatRejects({.causes = causes});
+    EXPECT_EQ(DecodeCommand(bytes).value().command.rejects.causes, causes);
+    FitToLevel(kLevelOfWarnings, &bytes);
+    EXPECT_EQ(LevelOf(bytes), kLevelOfWarnings);
+    EXPECT_EQ(DecodeCommand(bytes).value().command.rejects.causes, causes & kCausesOfLevel8);
+  }
+}
+
 }  // namespace
 }  // namespace holdfast
