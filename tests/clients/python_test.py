@@ -37,7 +37,7 @@ WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
              "memory", "children", "forks", "replay", "waits", "patterns", "frameworks",
-             "pending", "typed", "web", "work_stream", "edits", "reports", "overlap")
+             "pending", "typed", "web", "work_stream", "edits", "reports", "overlap", "paths")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk", "django", "pydantic",
                  "sentry-sdk", "fastapi", "uvicorn")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")

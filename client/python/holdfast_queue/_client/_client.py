@@ -868,7 +868,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         Name the job as for get_job. data: as a step would return it, up to 256 KiB.
         message_id: the handler receives only the first message with this id.
         or_enqueue: if the dedup_key is free, this Item(data, **options) takes it and gets the
-        message. Its dedup_scope defaults to "done".
+        message. Its dedup_scope defaults to "done". It is also added if the key's job returns
+        without receiving the message.
 
         It needs feature level 8 and the permission enqueue. It fails with JOB_NOT_FOUND if the job
         has ended, and with TOO_MANY_MESSAGES if 1,000 are unread.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from .._job._handler_watch import note_send
 from .._job._job_filters import to_filter
 from .._job._job_info import JobInfo, to_info
 from .._job._results import encode_data
@@ -135,6 +136,8 @@ def send(
     fields = {**job, "name": checked_name(name), "data": encode_data(client.codec, data)}
     if message_id is not None:
         fields["message_id"] = text(message_id, "message_id")
+    if not message_id:
+        note_send(name)
     if or_enqueue is not None:
         if not isinstance(or_enqueue, Item):
             raise wrong_type("or_enqueue", or_enqueue, "an Item(data)")

@@ -15,20 +15,21 @@ import sys
 import threading
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Callable
 
 from .._model._protocol import messages
 from ._child_calls import Calls
 from ._failures import attach_report, describe_error
-from ._outcomes import Bury, Retry, Return, Suspended, leaves, tree
+from ._outcomes import Bury, Retry, Return, leaves, tree
+from ._probes import works
 from ._results import JSON
 from ._run import Run, running_task, text_row
 from ._step_errors import find_class
 from ._step_names import Names
-from ._step_rows import ERROR, NOTE, RESET, ChildFailed, ReceiveTimeout
+from ._step_rows import ERROR, RESET, ChildFailed, ReceiveTimeout
 from ._waits import First, Wait
 
-UNSTORED = "unstored"  # the note of a step whose errors are no longer stored
+UNSTORED = "unstored"  # the note by which 0.4.0 stopped storing the errors of a step
 _QUOTE_MAX = 150  # characters of an error, so that the advice fits into the failure's message
 _numbers = itertools.count()
 # The failures that this task or thread has received. The tasks that it creates inherit them.
@@ -39,7 +40,7 @@ _received = contextvars.ContextVar[frozenset[int]]("holdfast_failures", default=
 class Failure:
     """facts: for a step, the description of its error. None for a child or a receive.
 
-    is_replayed: it is from an earlier run. is_exact: the error is as good as the original.
+    is_replayed: it is from an earlier run. is_exact: any use of a missing part is noticed.
     branch: the task that received it. others: the tasks that were busy with other steps then.
     next: the name with which the handler went on. before: the names that it had used until then.
     """
@@ -77,11 +78,23 @@ def _causes(error: BaseException | None, *, implicit: bool) -> set[int]:
     return found
 
 
-class Caught:
-    """open: the failures that the handler has not acted on. asked: the failed calls that it got.
+def misled(what: str, job_id: int, step: str) -> Callable[[], Bury]:
+    why = (
+        f"{what}. Catch the error inside the step, and return a value that describes it. To run "
+        f"the step again, run: holdfast jobs kick {job_id} --step {shlex.quote(step)}"
+    )
+    return lambda: Bury(why)
 
-    must_replay: a rebuilt error has misled the handler, so the run ends and the next one begins.
-    """
+
+def _sees_retrievals() -> bool:
+    future = asyncio.get_running_loop().create_future()
+    future.set_exception(RuntimeError())
+    before = future._log_traceback
+    return bool(before and future.exception() and not future._log_traceback)
+
+
+class Caught:
+    """open: the failures that the handler has not acted on. asked: the failed calls that it got."""
 
     def __init__(self, run: Run, names: Names) -> None:
         self._run, self._history, self._names = run, run.history, names
@@ -90,7 +103,6 @@ class Caught:
         self._dropped: dict[str, Wait | None] = {}
         self.open: list[Failure] = []
         self.asked: set[str] = set()
-        self.must_replay = False
 
     def add(self, failure: Failure, busy: Collection[object]) -> None:
         """The calling branch receives the failure. busy: the tasks that are inside a step."""
@@ -115,7 +127,7 @@ class Caught:
             self.open.remove(failure)
             failure.next, failure.before = name, before
             if self._has_misled(failure):
-                raise Suspended
+                self._run.check("a step")
             if failure.facts is not None and not self._can_store(failure):
                 is_new = self._run.allows_waits
                 code = "step_error_not_rebuilt" if is_new else "workflow_needs_upgrade"
@@ -129,17 +141,19 @@ class Caught:
         if branch is None:
             return watch is None or watch.thread == threading.get_ident()
         # That attribute is True until someone has retrieved the task's exception.
-        if not branch.done() or getattr(branch, "_log_traceback", False):
+        can_see = task is not None and works("the joins of asyncio", _sees_retrievals)
+        if not branch.done() or (can_see and branch._log_traceback):
             return False
         return task not in failure.others or (watch is not None and task is watch.main_task())
 
     def _has_misled(self, failure: Failure) -> bool:
         if failure.is_exact or failure.stored_next in ("", failure.next):
             return False
-        self.reset([failure.name])
-        self._run.pending.append(text_row(NOTE, failure.name, UNSTORED))
-        self._run.warn("step_error_not_rebuilt", f"The step is {failure.name!r}.")
-        self._run.signal, self.must_replay = Suspended, True
+        what = (
+            f"a replay could not fully rebuild the error of the step {failure.name!r}, and the "
+            f"handler has not gone on to {failure.stored_next!r} as before"
+        )
+        self._run.signal = self._run.signal or misled(what, self._run.job.id, failure.name)
         return True
 
     def check_end(self) -> None:

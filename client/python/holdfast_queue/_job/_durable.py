@@ -5,6 +5,7 @@
     Scheduler       gives asyncio's tasks their results in that order
     StepRunner      runs steps. Caught follows their errors, and those of children
     Journal         sends rows, children and cancels
+    Paths           stops a run that skips a patch, and warns of a replaced step
     Ending          leaves a Complete without its lease in job._ending, which the worker sends
 
 "The protocol" in docs/reference/workflows.md has the rules that all libraries share.
@@ -23,13 +24,13 @@ from .._model._protocol import messages
 from .._model._steps import Steps
 from .._model._typed_queue import R
 from ._child_calls import Caller, Calls, Order, Succeeded
-from ._outcomes import HandlerCancelled, Suspended
+from ._outcomes import HandlerCancelled, Retry, Return, Suspended
 from ._results import JSON, Result
 from ._run import Run, running_task, text_row
 from ._step_history import TIMEOUT
 from ._step_names import BASE_BYTES_MAX, DuplicateStep, Names, StepMismatch, checked_name
 from ._step_rows import CHOICE, ON_ABORT, ChildFailed, ReceiveTimeout
-from ._waits import First, Receive, Timer, Wait
+from ._waits import First, Mailbox, Receive, Timer, Wait
 
 if TYPE_CHECKING:
     from ._job import Job
@@ -111,9 +112,11 @@ class Flow:
         self._names = Names(run)
         self._caller = Caller(run, self._names)
         self._caught = parts.Caught(run, self._names)
-        self._journal = parts.Journal(run, self._caught)
-        self._steps = parts.StepRunner(run, self._caught, self._journal)
-        self._ending = parts.Ending(run, self._caught, self._journal)
+        mailboxes: dict[str, Mailbox] = {}
+        paths = self._paths = parts.Paths(run, self._names, mailboxes)
+        self._journal = parts.Journal(run, self._caught, paths)
+        self._steps = parts.StepRunner(run, self._caught, self._journal, paths)
+        self._ending = parts.Ending(run, self._caught, self._journal, paths, mailboxes)
         self._reentry = parts.Reentry.of(run.watch)
         self._new_failure, self._new_scheduler = parts.Failure, parts.Scheduler
         self._schedulers: dict[asyncio.AbstractEventLoop, Scheduler] = {}
@@ -221,6 +224,8 @@ class Flow:
                 is_new = self._names.has_caught_up and self._ending.has_reached_receives
                 self._patches[name] = is_new
                 run.pending.append(text_row(CHOICE, name, json.dumps(is_new), JSON))
+                if is_new:
+                    self._paths.note_earlier_names()
             return self._patches[name]
 
     def on_abort(self, follow_up: Any) -> None:
@@ -350,7 +355,7 @@ class Flow:
     def raised(self, error: BaseException, used_before: int) -> BaseException:
         """A handler or middleware has raised. Returns the error that the next middleware gets."""
         with self.run.lock:
-            if self.signal is None:
+            if self.signal is None and not isinstance(error, (Retry, Return)):
                 self._caught.check_end()
             if (signal := self.signal) is not None:
                 return signal()

@@ -13,6 +13,7 @@ from .._model._steps import Alarm, Step, Steps
 from ._caught import Caught
 from ._journal import Journal
 from ._outcomes import Suspended, leaves
+from ._paths import Paths
 from ._run import Run
 from ._scheduler import off_loop
 from ._step_history import CARRIED
@@ -58,11 +59,13 @@ class Ending:
     restart: fields for its RESTART row. on_abort: the last follow-up of job.on_abort.
     """
 
-    def __init__(self, run: Run, caught: Caught, journal: Journal) -> None:
+    def __init__(
+        self, run: Run, caught: Caught, journal: Journal, paths: Paths, mailboxes: dict[str, Mailbox]
+    ) -> None:
         self._run, self._history = run, run.history
-        self._caught, self._journal = caught, journal
+        self._caught, self._journal, self._paths = caught, journal, paths
         self._deferred: list[Step] = []
-        self._mailboxes: dict[str, Mailbox] = {}
+        self._mailboxes = mailboxes
         self.for_all = False
         self.restart: Any = None
         self.on_abort: Any = None
@@ -79,7 +82,8 @@ class Ending:
     def has_reached_receives(self) -> bool:
         """Whether this run has begun each receive in which earlier runs waited."""
         history = self._history
-        return history.receives <= self._run.receives and history.awaited <= self._mailboxes.keys()
+        has_asked = history.awaited.keys() <= self._mailboxes.keys()
+        return has_asked and history.receives <= self._run.receives
 
     def finish(self, error: BaseException | None) -> Steps[BaseException | None]:
         """Sets the job's ending, if it needs one. Returns the error of the attempt."""
@@ -94,7 +98,9 @@ class Ending:
         if error is not None and run.signal is None and not run.blocked:
             with run.lock:
                 error, request = self._failure(error)
-        is_suspended = run.signal is Suspended or (run.signal is None and bool(run.blocked))
+        with run.lock:
+            error = self._check_path(error)
+        is_suspended = self._is_suspended
         if self._must_flush(is_suspended, has_failed=error is not None, is_checked=has_messages):
             yield Step(self._journal.flush, lambda: off_loop(self._journal.flush))
         with run.lock:
@@ -103,7 +109,7 @@ class Ending:
                 self._warn_of_enqueue()
             elif error is None and has_messages:
                 request = messages.CompleteRequest()
-                if unread := len(self._unread()):
+                if not run.job._allows_unread_rows and (unread := len(self._unread())):
                     detail = f"Job {run.job.id} has left {unread} messages unread."
                     run.warn("messages_unread", detail)
             if run.signal is not None and run.signal is not Suspended:
@@ -111,17 +117,42 @@ class Ending:
             if request is not None and request.mode != COMPLETE_BURY:
                 request.seen_steps = len(self._history.rows)
                 if has_messages:
-                    request.unread_messages = len(self._unread())
+                    self._add_unread(request)
         if request is not None:
             run.job._end_with(request)
         return error
 
+    @property
+    def _is_suspended(self) -> bool:
+        run = self._run
+        return run.signal is Suspended or (run.signal is None and bool(run.blocked))
+
+    def _check_path(self, error: BaseException | None) -> BaseException | None:
+        run = self._run
+        if not self._is_suspended and (error is not None or run.signal is not None):
+            return error
+        if patch := self._paths.skipped(waits=run.blocked, is_end=not run.blocked):
+            self._paths.give_up(patch)
+            return run.signal and run.signal()
+        self._paths.warn_of_replacement(has_returned=not run.blocked)
+        return error
+
+    def _add_unread(self, request: Any) -> None:
+        unread = self._unread()
+        request.unread_messages = len(unread)
+        restarts = bool(request.steps) and request.steps[0].kind == RESTART
+        if self._run.job._allows_unread_rows and (restarts or request.mode != COMPLETE_SUSPEND):
+            request.unread_rows.extend(unread)
+
     def _warn_of_enqueue(self) -> None:
         run = self._run
-        queue = "" if run.watch is None else run.watch.loose_enqueue
         # A restart is no replay: its next run is meant to add another job.
-        if queue and self.restart is None and not run.has_outer_transaction:
+        if run.watch is None or self.restart is not None or run.has_outer_transaction:
+            return
+        if queue := run.watch.loose_enqueue:
             run.warn("enqueue_outside_step", f"Job {run.job.id} has added a job to {queue}.")
+        if name := run.watch.loose_send:
+            run.warn("send_outside_step", f"Job {run.job.id} has sent the message {name!r}.")
 
     def _must_flush(self, is_suspended: bool, *, has_failed: bool, is_checked: bool) -> bool:
         """The server drops the rows of some stale requests, but a step's error must stay."""
@@ -157,9 +188,6 @@ class Ending:
 
     def _suspension(self) -> Any:
         run, history, restarts = self._run, self._history, self.restart is not None
-        if self._caught.must_replay:
-            at_once = {"open_children": len(history.open), "wake_at_micros": 1}
-            return messages.CompleteRequest(mode=COMPLETE_SUSPEND, wait=at_once)
         if restarts and not run.blocked and not history.open:
             return messages.CompleteRequest(mode=COMPLETE_SUSPEND, steps=self._restart_rows())
         return self._journal.suspension(for_all=self.for_all, cancels_strays=restarts)
@@ -171,7 +199,7 @@ class Ending:
         ids = [one for one in history.message_ids if one not in unread_ids][-_MESSAGE_IDS_MAX:]
         facts = {**self.restart, "restarts": history.restarts + 1, "received_ids": ids}
         rows = [messages.Step(kind=RESTART, name="restart", **facts)]
-        for row in unread:
+        for row in [] if self._run.job._allows_unread_rows else unread:
             data = row.result if row.HasField("result") else None
             rows.append(
                 messages.Step(kind=MESSAGE, name=row.name, result=data, message_id=row.message_id)

@@ -68,7 +68,7 @@ def message_of(error: object, depth: int = 0) -> str:
     """Like str(error), with the exceptions inside an ExceptionGroup. Never raises."""
     try:
         parts = getattr(error, "exceptions", None)
-        if not isinstance(parts, (tuple, list)) or not parts or depth == _GROUP_DEPTH_MAX:
+        if type(parts) not in (tuple, list) or not parts or depth == _GROUP_DEPTH_MAX:
             return str(error)
         causes = (
             f"{type(part).__name__}: {message_of(part, depth + 1)}"

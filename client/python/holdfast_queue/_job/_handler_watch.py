@@ -88,6 +88,7 @@ class HandlerWatch:
         self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self.loose_enqueue = ""  # the queue of a job that a replay would add again
+        self.loose_send = ""  # the name of a message that a replay would send again
         self.dropped_outcome = ""  # a sentence about an outcome that was not raised
         self._has_skipped_branch = False
         self._is_done = False
@@ -175,6 +176,13 @@ def note_enqueue(queue: object, specs: Iterable[Any]) -> None:
     # A key without its own window may end before the replay.
     if not all(spec.dedup_key and spec.HasField("dedup_window") for spec in specs):
         watch.loose_enqueue = str(queue)
+
+
+def note_send(name: str) -> None:
+    """The caller, which may be a handler, sends a message without an id."""
+    watch = _current.get()
+    if watch is not None and watch.handler is not None and not inside_step.get()[0]:
+        watch.loose_send = name
 
 
 def note_error(error: BaseException) -> None:

@@ -99,6 +99,7 @@ class Job(Generic[J]):
     _store: Store | None = None
     _watch: HandlerWatch | None = None
     _allows_waits = False  # The cluster has feature level 8.
+    _allows_unread_rows = False  # It has level 9.
     _resends_children = False
     _path = ""  # the key of the call that has made it, unless its parent is a plain root
     _has_advanced = False  # A stored value has reset its failures.
@@ -330,6 +331,7 @@ class Job(Generic[J]):
         """Waits without holding a worker. In an `async def` handler, await it.
 
         Calls and other branches go on meanwhile. Below feature level 8, it first waits for them.
+        A negative duration ends at once.
 
         name: as for call; default: "sleep". Sleeps in concurrent tasks need names.
         """
@@ -433,6 +435,14 @@ class Job(Generic[J]):
         flow: Flow = self._flow or vars(self).setdefault("_flow", Flow(self))
         flow.enter(method)
         return flow
+
+    def _flow_at_end(self) -> Flow | None:
+        """Patches and messages count even if the handler has used no step."""
+        rows = self._history
+        has_messages = self._allows_unread_rows and rows is not None and bool(rows.messages)
+        if self._flow is None and self._store and (has_messages or (rows and rows.patches)):
+            self._flow = Flow(self)
+        return self._flow
 
     def _with_waits(self, method: str) -> Flow:
         flow = self._workflow(method)
@@ -549,6 +559,7 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         step_name=message.step or None,
     )
     job._allows_waits = message.allows_waits
+    job._allows_unread_rows = message.allows_unread_rows
     if count := message.step_count:
         job._handed = list(message.steps), message.steps_offset, count, message.log_micros
         job._resends_children = message.resend_children

@@ -11,6 +11,7 @@ from .._model._protocol import COMPLETE_SUSPEND, messages
 from ._caught import Caught
 from ._child_calls import Calls
 from ._outcomes import Bury
+from ._paths import Paths
 from ._run import Run, text_row
 from ._step_history import RECEIVE_COUNT, RECEIVES
 from ._step_rows import ATTEMPT, CANCEL, FIRED, NOTE, SLEEP, TIMER
@@ -26,8 +27,8 @@ _NOTED_NAMES_MAX = 10
 class Journal:
     """Thread-safe. One request at a time is in flight, so the history keeps the server's order."""
 
-    def __init__(self, run: Run, caught: Caught) -> None:
-        self._run, self._history, self._caught = run, run.history, caught
+    def __init__(self, run: Run, caught: Caught, paths: Paths) -> None:
+        self._run, self._history, self._caught, self._paths = run, run.history, caught, paths
         self._sending = threading.Lock()
         self._has_failed = False
 
@@ -66,7 +67,8 @@ class Journal:
         starts = starts and not run.uncommitted
         with self._sending:
             with run.lock:
-                fields = self._start() if starts and run.allows_waits and not run.signal else {}
+                starts = starts and run.allows_waits and not (run.signal or self._paths.skipped())
+                fields = self._start() if starts else {}
                 rows, run.pending = run.pending + self._caught.take_rows(), []
             *earlier, last = _batches(rows)
             for batch in earlier:
@@ -163,6 +165,11 @@ class Journal:
             unsent += len(waiting)
             room = max(calls.window - len(calls.open), 0) if calls.window else CHILDREN_MAX
             new += [(calls, index) for index in waiting[:room]]
+        if self._run.is_throttled:
+            # Tasks may get a semaphore in another order each time. The open children of those that
+            # now wait for it still count toward its limit.
+            reached = {step for calls in self._calls for step in calls.steps}
+            del new[max(len(new) - len(self._history.open.keys() - reached), 0) :]
         opened = len(self._history.open if self._run.allows_waits else again)
         # The server checks only one round, so it would run the earlier rounds in vain.
         if unsent and (rows := len(self._history.rows) + opened + 2 * unsent) > _ROWS_MAX:

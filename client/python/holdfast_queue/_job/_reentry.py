@@ -14,6 +14,7 @@ from types import CodeType, FrameType, FunctionType
 from typing import Any
 
 from ._handler_watch import HandlerWatch
+from ._probes import works
 from ._run import running_task
 
 _DECORATORS_MAX = 4  # around one handler, without functools.wraps
@@ -58,6 +59,20 @@ def _has_returned(frame: FrameType) -> bool:
     return dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
 
 
+def _sees_returns() -> bool:
+    frames = []
+
+    def end(error: type[Exception] | None) -> None:
+        frames.append(sys._getframe())
+        if error is not None:
+            raise error
+
+    end(None)
+    with contextlib.suppress(KeyError):
+        end(KeyError)
+    return list(map(_has_returned, frames)) == [True, False]
+
+
 class Reentry:
     """For a decorated handler. before: the names used outside it.
 
@@ -89,7 +104,9 @@ class Reentry:
         if self._is_guess and frame.f_locals.get(frame.f_code.co_varnames[0]) is not job:
             return False
         self.frame = frame
-        if last is None or last.f_code is not frame.f_code or _has_returned(last):
+        # A retry that goes unnoticed uses a name twice, which fails the attempt and loses nothing.
+        is_again = last is not None and last.f_code is frame.f_code
+        if not (last and is_again and works("retries", _sees_returns)) or _has_returned(last):
             self.before = used
             return False
         return True

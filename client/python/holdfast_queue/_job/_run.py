@@ -65,6 +65,7 @@ class Run:
     receives: how many the handler has begun.
     commits: the steps whose values wait for a transaction, or were dropped by its rollback.
     has_outer_transaction: a step has waited for one, so its on_commit callbacks run outside it.
+    is_throttled: at the suspension, a task waited for a semaphore or a lock.
     """
 
     def __init__(self, job: Job) -> None:
@@ -76,6 +77,7 @@ class Run:
         self.watch = job._watch
         self.signal: Callable[[], BaseException] | None = None
         self.has_ended = self.is_interrupted = self.has_outer_transaction = False
+        self.is_throttled = False
         self.blocked: list[Wait] = []
         self.pending: list[Any] = []
         self.live: dict[Wait, None] = {}

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import heapq
 import itertools
 import threading
@@ -25,6 +26,7 @@ from ._handler_watch import current_watch, watch_in
 from ._journal import Journal
 from ._loop import outlast
 from ._outcomes import Suspended
+from ._probes import works
 from ._run import Run
 from ._step_history import Position
 from ._waits import AFTER_ALL, AT_ONCE, Wait
@@ -36,7 +38,8 @@ _RECHECK_S = 0.01
 GRACE_S = 2.0  # for a task that awaits something else than steps, before the job is suspended
 # Functions of asyncio in which a task waits for other tasks. It is safe to raise in the first ones.
 _INTERRUPTIBLE = ("_wait", "Event.wait", "Queue.get", "Queue.put")
-_JOINS = (*_INTERRUPTIBLE, "wait_for", "TaskGroup.", "Lock.", "Semaphore.", "Condition.")
+_THROTTLES = ("Lock.", "Semaphore.")
+_JOINS = (*_INTERRUPTIBLE, *_THROTTLES, "wait_for", "TaskGroup.", "Condition.")
 _TIMEOUTS = ("_release_waiter", "Timeout._on_timeout")
 
 
@@ -58,10 +61,23 @@ async def off_loop(function: Callable[[], None]) -> bool:
     return was_cancelled
 
 
+def _sees_callbacks() -> bool:
+    loop: Any = asyncio.get_running_loop()
+    context = contextvars.copy_context()
+    (handle := loop.call_soon(int, context=context)).cancel()
+    return handle in loop._ready.copy() and handle._context is context
+
+
+def _waiter_of(task: Any) -> Any:
+    """Without it, the task counts as busy outside a step, which only delays the suspension."""
+    can_see = works("what a task awaits", lambda: hasattr(task, "_fut_waiter"))
+    return getattr(task, "_fut_waiter", None) if can_see else None
+
+
 def _waits_in(task: Any, functions: tuple[str, ...]) -> bool:
-    """True for gather() too."""
-    if type(getattr(task, "_fut_waiter", None)).__name__ == "_GatheringFuture":
-        return True
+    """gather() counts as `_wait`."""
+    if type(_waiter_of(task)).__name__ == "_GatheringFuture":
+        return "_wait" in functions
     inner = task.get_coro()
     while hasattr(getattr(inner, "cr_await", None), "cr_await"):
         inner = inner.cr_await
@@ -81,7 +97,9 @@ class Scheduler:
 
     def __init__(self, run: Run, journal: Journal, loop: asyncio.AbstractEventLoop) -> None:
         self._run, self._journal, self._loop = run, journal, loop
-        self._ready = getattr(loop, "_ready", None)
+        self._ready = getattr(loop, "_ready", None)  # uvloop has none
+        if self._ready is not None and not works("the callbacks of asyncio", _sees_callbacks):
+            self._ready = None
         self._waiting: dict[asyncio.Future[None], tuple[Wait, Any]] = {}  # each with its task
         self._due: list[tuple[Position, int, asyncio.Future[None]]] = []  # a heap
         self._numbers = itertools.count()
@@ -94,6 +112,10 @@ class Scheduler:
     @property
     def busy_tasks(self) -> set[object]:
         return self.stepping.union(task for _, task in self._waiting.values())
+
+    @property
+    def has_branches(self) -> bool:
+        return bool(self.busy_tasks) or len(self._other_tasks()) > 1
 
     def _has_callbacks(self) -> bool:
         if self._ready is None or len(self._ready) > _SCAN_MAX:
@@ -207,7 +229,7 @@ class Scheduler:
     def _has_other_work(self) -> bool:
         """Whether a task awaits something outside a step, and may soon go on to its next one."""
         if all(
-            isinstance(getattr(task, "_fut_waiter", None), asyncio.Task) or _waits_in(task, _JOINS)
+            isinstance(_waiter_of(task), asyncio.Task) or _waits_in(task, _JOINS)
             for task in self._other_tasks()
         ):
             return False
@@ -230,7 +252,8 @@ class Scheduler:
         signal = self._run.signal or Suspended
         for task in self._other_tasks():
             task.add_done_callback(_retrieve)
-            waiter = getattr(task, "_fut_waiter", None)
+            waiter = _waiter_of(task)
+            self._run.is_throttled |= _waits_in(task, _THROTTLES)
             if waiter is not None and not waiter.done() and _waits_in(task, _INTERRUPTIBLE):
                 # After the waiting tasks, so that inner `finally` blocks run first.
                 self._loop.call_soon(self._interrupt, waiter, signal)

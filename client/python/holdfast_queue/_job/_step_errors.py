@@ -6,20 +6,27 @@ A row may come from anywhere, so a rebuild imports nothing and calls no construc
 from __future__ import annotations
 
 import contextlib
+import functools
+import http
 import inspect
 import json
 import math
 import re
 import sys
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Callable, NoReturn
 
 from ._failures import message_of
+from ._left_out import IS_TRUE, LeftOut
 from ._step_rows import StepFailed
 
 _MESSAGE_MAX = 2000
 _FIELDS_MAX = 32
 _TEXT_MAX = 256
+_CAUSES_MAX = 4
+_CLASSES_MAX = 256
+_MESSAGE = "__holdfast_message__"
+_OF_STATUS = ("status", "status_code", "reason", "reason_phrase", "ok", "is_success", "is_error", "is_redirect", "is_client_error", "is_server_error")
 _HEAP_TYPE = 1 << 9  # in __flags__: the class is not built in
 _SENSITIVE = re.compile(
     r"request(?!_?id$)|response|header|cookie|auth|token|secret|password|api_?key", re.IGNORECASE
@@ -32,6 +39,8 @@ def _name_of(kind: type) -> str:
 
 
 def _is_scalar(value: object) -> bool:
+    if type(value) is http.HTTPStatus:
+        return True
     if type(value) is str:
         return len(value) <= _TEXT_MAX
     if type(value) is int:
@@ -52,8 +61,18 @@ def _attributes(error: BaseException) -> Iterator[tuple[str, Any]]:
             yield name, value
 
 
-def describe(error: BaseException) -> dict[str, Any]:
-    """`partial` says that something was left out."""
+def _status_in(name: str, value: Any) -> dict[str, Any]:
+    """What is kept of an HTTP response, which requests and httpx attach to their errors."""
+    with contextlib.suppress(Exception):
+        if name == "response":
+            found = {key: getattr(value, key) for key in _OF_STATUS if hasattr(value, key)}
+            known = {key: one for key, one in found.items() if _is_scalar(one)}
+            return known | {IS_TRUE: bool(value)}
+    return {}
+
+
+def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
+    """`partial` says that something was left out, and `watched` that a replay can notice its use."""
     own = {name: value for name, value in _attributes(error) if not name.startswith("__")}
     kept = [
         (name, value)
@@ -62,13 +81,23 @@ def describe(error: BaseException) -> dict[str, Any]:
     ]
     fields, message, args = dict(kept[:_FIELDS_MAX]), message_of(error), list(error.args)
     facts = {"type": _name_of(type(error)), "message": message[:_MESSAGE_MAX], "fields": fields}
-    left_out = {id(value) for name, value in own.items() if name not in fields}
+    left_out = {name: value for name, value in own.items() if name not in fields}
     has_args = args == [message] if all(type(one) is str for one in args) else False
     if not has_args and len(args) <= _FIELDS_MAX:
-        has_args = all(_is_scalar(one) and id(one) not in left_out for one in args)
-        facts |= {"args": args} if has_args else {}
-    is_whole = has_args and not left_out and len(message) <= _MESSAGE_MAX
-    return facts if is_whole and error.__cause__ is None else {**facts, "partial": True}
+        secrets = set(map(id, left_out.values()))
+        has_args = all(_is_scalar(one) and id(one) not in secrets for one in args)
+        facts |= {"args": args} if has_args else {"missing_args": len(args)}
+    if has_args and not left_out and len(message) <= _MESSAGE_MAX and error.__cause__ is None:
+        return facts
+    # C code reads the fields of built-in classes without checking their types.
+    built_in = _slots(_built_in_base(type(error)))
+    names = [name for name in left_out if _is_scalar(name) and name not in built_in][:_FIELDS_MAX]
+    facts |= {"partial": True, "missing": {name: _status_in(name, own[name]) for name in names}}
+    if error.__cause__ is not None and causes:
+        facts["cause"] = describe(error.__cause__, causes - 1)
+    is_listed = len(names) == len(left_out) and len(args) <= _FIELDS_MAX
+    has_cause = error.__cause__ is None or "cause" in facts
+    return facts | {"watched": is_listed and has_cause and len(message) <= _MESSAGE_MAX}
 
 
 def parse(row: Any) -> dict[str, Any]:
@@ -77,6 +106,10 @@ def parse(row: Any) -> dict[str, Any]:
         facts = dict(json.loads(row.result.value))
     except (ValueError, TypeError):
         facts = {"type": row.failure.type, "message": row.failure.message}
+    return _shaped(facts)
+
+
+def _shaped(facts: dict[str, Any]) -> dict[str, Any]:
     return facts | {key: kind() for key, kind in _SHAPE.items() if type(facts.get(key)) is not kind}
 
 
@@ -97,34 +130,82 @@ def _search_classes(name: str) -> list[type[Exception]]:
     kinds = [Exception]
     for kind in kinds:
         kinds += type.__subclasses__(kind)
-    return list(dict.fromkeys(kind for kind in kinds if _name_of(kind) == name))
+    named = (kind for kind in kinds if _name_of(kind) == name and _MESSAGE not in vars(kind))
+    return list(dict.fromkeys(named))
 
 
-def rebuild(facts: dict[str, Any]) -> tuple[Exception, bool]:
-    """Returns the error, and whether the handler cannot tell it from the original."""
+def rebuild(facts: dict[str, Any], on_read: Callable[[str], NoReturn]) -> tuple[Exception, bool]:
+    """Returns the error, and whether the handler cannot tell it from the original unnoticed.
+
+    on_read: is called when the handler uses a part that was left out.
+    """
     known = find_class(facts["type"])
     kinds = [known] if known else _search_classes(facts["type"])
     with contextlib.suppress(Exception):  # There is no such class, or it needs its constructor.
-        error = _instance(kinds[-1], facts)
+        kind = _printable(kinds[-1]) if _prints_missing_part(kinds[-1], facts) else kinds[-1]
+        error = _instance(kind, facts, on_read)
         is_same = len(kinds) == 1 and message_of(error) == facts["message"]
-        return error, is_same and not facts.get("partial")
+        if type(facts.get("cause")) is dict:
+            error.__cause__, is_same_cause = rebuild(_shaped(facts["cause"]), on_read)
+            is_same &= is_same_cause
+        return error, is_same and (facts.get("watched") is True or not facts.get("partial"))
     unknown = StepFailed(facts["message"])
     unknown.type, unknown.fields = facts["type"], facts["fields"]
     return unknown, False
 
 
-def _instance(kind: type[Exception], facts: dict[str, Any]) -> Exception:
-    base: Any = kind
-    while base.__flags__ & _HEAP_TYPE:
-        base = base.__base__
+def _prints_missing_part(kind: type[Exception], facts: dict[str, Any]) -> bool:
+    reads = []
+
+    def on_read(path: str) -> NoReturn:
+        reads.append(path)
+        raise AttributeError(path)
+
+    error = _instance(kind, facts, on_read)
+    with contextlib.suppress(Exception):
+        repr(error)
+    is_garbled = message_of(error) != facts["message"] and "missing_args" in facts
+    return is_garbled or bool(reads)
+
+
+@functools.lru_cache(maxsize=_CLASSES_MAX)
+def _printable(kind: type[Exception]) -> type[Exception]:
+    """A subclass of the same name that prints the stored message, so that logging reads nothing."""
+    members = {
+        "__module__": kind.__module__,
+        "__qualname__": kind.__qualname__,
+        "__str__": lambda error: getattr(error, _MESSAGE),
+        "__repr__": lambda error: f"{kind.__name__}({getattr(error, _MESSAGE)!r})",
+        _MESSAGE: "",
+    }
+    return type(kind.__name__, (kind,), members)
+
+
+def _built_in_base(kind: Any) -> Any:
+    while kind.__flags__ & _HEAP_TYPE:
+        kind = kind.__base__
+    return kind
+
+
+def _instance(
+    kind: type[Exception], facts: dict[str, Any], on_read: Callable[[str], NoReturn]
+) -> Exception:
+    base = _built_in_base(kind)
     error: Exception = base.__new__(kind)
-    BaseException.__init__(error, *facts.get("args", [facts["message"]]))
-    slots = _slots(kind)
-    for name, value in facts["fields"].items():
+    args = facts.get("args", [facts["message"]])
+    if count := min(facts.get("missing_args", 0), _FIELDS_MAX):
+        args = [LeftOut("args", {}, on_read, facts["message"] if count == 1 else "")] * count
+    BaseException.__init__(error, *args)
+    slots, built_in = _slots(kind), _slots(base)
+    missing = facts.get("missing", {}).items()
+    parts = {name: LeftOut(name, known, on_read) for name, known in missing if name not in built_in}
+    for name, value in (parts | facts["fields"]).items():
         if name.startswith("__"):
             continue
         if name in slots:
             slots[name].__set__(error, value)
         else:
             vars(error)[name] = value
+    if _MESSAGE in vars(kind):
+        vars(error)[_MESSAGE] = facts["message"]
     return error

@@ -14,6 +14,10 @@ TIMEOUT = ":timeout"  # ends the name of the timer that limits a call or a recei
 CARRIED = "carried"  # names the ON_ABORT row that a restart has kept
 RECEIVES = "receives"  # the note that lists the messages for which a suspension waits
 RECEIVE_COUNT = "receive_count"  # the note that says how many receives a run has begun
+PATCHED = "patched:"  # begins the name of a patch's CHOICE
+BEFORE_PATCH = "before_patch"  # the note with the earlier names whose rows follow that CHOICE
+SKIPPED = "patch_skipped"  # the note of a run that has given its job back
+_NAMING = (kinds.VALUE, kinds.SLEEP, kinds.ERROR, kinds.CHOICE, kinds.ATTEMPT)
 _ROW_OVERHEAD_BYTES = 1000
 
 
@@ -41,8 +45,10 @@ class History:
         self.notes: dict[str, str] = {}
         self.messages: dict[str, list[int]] = {}  # without repeats
         self.message_ids: dict[str, None] = {}  # the oldest first
-        self.reached: set[str] = set()  # the handler's names for all that it has begun
-        self.awaited: set[str] = set()  # messages; a receive has no row of its own
+        # These three have the index of each name's first row.
+        self.reached: dict[str, int] = {}  # the handler's names for all that it has begun
+        self.awaited: dict[str, int] = {}  # messages; a receive has no row of its own
+        self.patches: dict[str, int] = {}  # those that are true
         self.receives = self.aborts = 0
         self.restarts = 0
         self.suffix = ""  # of the stored names of calls
@@ -77,36 +83,47 @@ class History:
         index, kind, name = len(self.rows), row.kind, row.name
         self.rows.append(row)
         self.times.append(row.log_micros or self.now)
+        if begun := self.name_in(row):
+            self.reached.setdefault(begun, index)
         if kind == kinds.END:
             self.open.pop(name, None)
             if self.decided.setdefault(name, index) == index and kinds.has_failed(row):
                 self.failed.add(name)
         elif kind == kinds.CALL:
-            self.reached.add(name.removesuffix(self.suffix))
             if self.calls.setdefault(name, row) is row and name not in self.decided:
                 self.open[name] = row.queue
         elif kind in (kinds.VALUE, kinds.SLEEP, kinds.ERROR, kinds.CHOICE):
-            self.reached.add(name)
             self.decided.setdefault(name, index)
+            if kind == kinds.CHOICE and name.startswith(PATCHED) and row.result.value == b"true":
+                self.patches.setdefault(name, index)
         elif kind == kinds.RESET:
             self.forget(name)
         else:
             self._index_event(row, index)
 
+    def name_in(self, row: Any) -> str:
+        """The handler's name for what it has begun with this row, or ""."""
+        kind, name = row.kind, str(row.name)
+        if kind == kinds.TIMER:
+            return name.removesuffix(TIMEOUT).removesuffix(self.suffix)
+        if kind == kinds.CALL:
+            return name.removesuffix(self.suffix)
+        return name if kind in _NAMING else ""
+
     def _index_event(self, row: Any, index: int) -> None:
         kind, name = row.kind, row.name
+        self.message_ids.update(dict.fromkeys(row.received_ids))
         if kind == kinds.TIMER:
-            self.reached.add(name.removesuffix(TIMEOUT).removesuffix(self.suffix))
             self.timers.setdefault(name, (row.due_micros, index))
         elif kind in (kinds.FIRED, kinds.CANCEL):
             self.closed.add(name)
         elif kind == kinds.ATTEMPT:
-            self.reached.add(name)
             self.attempts.setdefault(name, []).append(index)
         elif kind == kinds.NOTE:
             self.notes[name] = row.result.value.decode(errors="replace")
             if name == RECEIVES:
-                self.awaited.update(filter(None, self.notes[name].split("\n")))
+                for message in filter(None, self.notes[name].split("\n")):
+                    self.awaited.setdefault(message, index)
             elif name == RECEIVE_COUNT and self.notes[name].isdecimal():
                 self.receives = int(self.notes[name])
         elif kind == kinds.MESSAGE and row.message_id not in self.message_ids:
@@ -115,7 +132,6 @@ class History:
                 self.message_ids[row.message_id] = None
         elif kind == kinds.RESTART:
             self.restarts, self.suffix = row.restarts, f"@{row.restarts}"
-            self.message_ids.update(dict.fromkeys(row.received_ids))
         elif kind == kinds.ON_ABORT and name != CARRIED:
             self.aborts += 1
 
@@ -123,6 +139,7 @@ class History:
         for table in (self.decided, self.calls, self.open, self.timers, self.attempts):
             table.pop(name, None)
         self.timers.pop(name + TIMEOUT, None)
+        self.patches.pop(name, None)
         self.closed -= {name, name + TIMEOUT}
         self.failed.discard(name)
         self.checked_data.clear()

@@ -90,4 +90,4 @@ class Names:
     @property
     def has_caught_up(self) -> bool:
         """Whether this run has reached everything that earlier runs began."""
-        return self._run.history.reached <= self.used.keys()
+        return self._run.history.reached.keys() <= self.used.keys()

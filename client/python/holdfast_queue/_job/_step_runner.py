@@ -7,19 +7,21 @@ import contextlib
 import functools
 import inspect
 import json
+import time
 import types
 from collections.abc import Awaitable, Generator, Iterator
-from typing import Any, Callable
+from typing import Any, Callable, NoReturn
 
 from .._model._limits import DELAY_MAX_S
 from .._model._protocol import messages
 from .._model._steps import Step, Steps
 from . import _step_errors
-from ._caught import Caught, Failure
+from ._caught import Caught, Failure, misled
 from ._failures import describe_error
 from ._journal import Journal
 from ._loop import outcome_of, start_task
 from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Suspended
+from ._paths import BRANCH_GRACE_S, Paths
 from ._results import JSON, decode_result, encode_result
 from ._run import Run, inside_step, text_row
 from ._scheduler import Scheduler, off_loop
@@ -29,6 +31,7 @@ from ._transactions import Commit, Transactions
 from ._waits import AFTER_ALL, Pause, Turn, Wait
 
 CANCEL_CHECK_S = 0.1
+_PATCH_CHECK_S = 0.01
 
 
 async def _awaited(work: Awaitable[Any]) -> Any:
@@ -38,9 +41,9 @@ async def _awaited(work: Awaitable[Any]) -> Any:
 class StepRunner:
     """Thread-safe. abandoned: the steps that a timeout of asyncio has cancelled."""
 
-    def __init__(self, run: Run, caught: Caught, journal: Journal) -> None:
+    def __init__(self, run: Run, caught: Caught, journal: Journal, paths: Paths) -> None:
         self._run, self._history = run, run.history
-        self._caught, self._journal = caught, journal
+        self._caught, self._journal, self._paths = caught, journal, paths
         self.abandoned: list[str] = []
         self._unclear: dict[str, Any] = {}  # rows of run.commits whose writes are unknown
         self._must_flush = False
@@ -81,6 +84,8 @@ class StepRunner:
                 if (pause := self._pause(name)) is not None and pause.position() is None:
                     self.check_committed()
                     self._run.block(pause)
+            for seconds in self._delays_before(name):
+                time.sleep(seconds)
             with self._running(name):
                 if self._journal.may_have_news:
                     self._journal.flush(starts=True)
@@ -130,6 +135,8 @@ class StepRunner:
                 await self._turn(scheduler, pause)
             # A stored result may still make the handler cancel this step.
             await self._turn(scheduler, Turn(AFTER_ALL))
+            for seconds in self._delays_before(name, scheduler):
+                await asyncio.sleep(seconds)
             releases, task = scheduler.releases, asyncio.current_task()
             try:
                 scheduler.stepping.add(task)
@@ -223,6 +230,19 @@ class StepRunner:
 
     # --- For both.
 
+    def _delays_before(self, name: str, scheduler: Scheduler | None = None) -> Iterator[float]:
+        """Ends the run if it has skipped a patch, which another branch may yet reach."""
+        run, end = self._run, time.monotonic() + BRANCH_GRACE_S
+        while self._history.patches:
+            with run.lock:
+                run.check("job.step")
+                if not (patch := self._paths.skipped(name)):
+                    return
+                if time.monotonic() > end or (scheduler is not None and not scheduler.has_branches):
+                    self._paths.give_up(patch)
+                    run.check("job.step")
+            yield _PATCH_CHECK_S
+
     @contextlib.contextmanager
     def _running(self, name: str) -> Iterator[None]:
         run = self._run
@@ -306,8 +326,14 @@ class StepRunner:
         if row.kind != ERROR:
             return None
         facts = _step_errors.parse(row)
-        error, is_exact = _step_errors.rebuild(facts)
+        error, is_exact = _step_errors.rebuild(facts, functools.partial(self._on_read, name))
         return Failure(name, error, facts, is_replayed=True, is_exact=is_exact)
+
+    def _on_read(self, step: str, field: str) -> NoReturn:
+        what = f"the handler has read {field} of the error of the step {step!r}, which is not stored"
+        if self._run.has_ended:
+            raise AttributeError(what)
+        self._run.stop(misled(what, self._run.job.id, step))
 
     def _position(self, name: str, failure: Failure | None) -> Position:
         """An error is stored later than it happened, so it names its own position."""

@@ -8,9 +8,10 @@ import functools
 import importlib
 import sys
 from collections.abc import Iterator
-from types import FrameType
+from types import FrameType, SimpleNamespace
 from typing import Any, Callable
 
+from ._probes import works
 from ._writes import Writes, classify, holds_driver
 
 _TRUSTED = ("django.db.", "sentry_sdk.")  # Their statements pass through execute_wrappers.
@@ -64,6 +65,17 @@ def _report_uses() -> None:
     importlib.import_module("django.db.backends.utils").CursorWrapper.cursor = _reporting("cursor")
 
 
+def _sees_writes(connection: Any) -> bool:
+    """Whether a read of the driver's connection is reported, and a closure's hold on it is found."""
+    seen: list[Writes] = []
+    before = _watching.set(SimpleNamespace(note=lambda _, writes: seen.append(writes)))
+    try:
+        driver = connection.connection
+    finally:
+        _watching.reset(before)
+    return seen == [Writes.UNKNOWN] and holds_driver(lambda: [driver], connection)
+
+
 def note_write(connection: Any) -> None:
     """For an effect of the running step that a rollback undoes, although it is no statement."""
     if (transactions := _watching.get()) is not None:
@@ -90,7 +102,9 @@ class Transactions:
                 # Creating an unused connection would load its driver, which may be missing.
                 one = getattr(connections._connections, alias, None)
                 if one is not None and one.connection is not None and _is_in_transaction(one):
-                    self.note(one, Writes.UNKNOWN if holds_driver(function, one) else Writes.NONE)
+                    can_see = works("Django's writes", functools.partial(_sees_writes, one))
+                    is_clear = can_see and not holds_driver(function, one)
+                    self.note(one, Writes.NONE if is_clear else Writes.UNKNOWN)
         before = _watching.set(self)
         try:
             yield

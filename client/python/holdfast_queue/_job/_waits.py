@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from concurrent.futures import CancelledError
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
 from .._model._durations import Duration, moment, seconds, to_proto
@@ -22,7 +22,10 @@ AFTER_ALL: Position = (float("inf"),)
 
 
 def after(duration: Duration, name: str) -> dict[str, Any]:
-    """Returns the fields of a TIMER or SLEEP row."""
+    """Returns the fields of a TIMER or SLEEP row. The time until a date is negative in a replay."""
+    given = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if isinstance(given, (int, float)) and given < 0:
+        duration = 0
     if (length := seconds(duration, name)) > DELAY_MAX_S:
         raise ValueError(f"{name}: {duration!r} is more than {DELAY_MAX_S // 86400} days")
     return {"delay": to_proto(length)}

@@ -37,11 +37,6 @@ WARNING_KINDS = {
         "A buried workflow had this dedup key. The new job takes it, and gets all further"
         " messages for that key. To continue the buried workflow instead, cancel the new "
         "job, and then kick the old one."),
-    "kicked_without_key": WarningKind(
-        True, True,
-        "A newer job has this workflow's dedup key. Both jobs will run, and messages for "
-        "that key reach only the newer one. Cancel one of them. If you cancel the newer "
-        "job before the kick, the old one gets its key back."),
     "dedup_window_ended": WarningKind(
         True, True,
         "An earlier job with this dedup key still waits, but its window has ended, so "
@@ -84,8 +79,8 @@ WARNING_KINDS = {
         "success, start it yourself. A strict batch counts retries until it ends."),
     "kick_doubles_job": WarningKind(
         True, False,
-        "Another job has taken the buried job's dedup key, so both will run. If one run "
-        "is enough, cancel one of them."),
+        "Another job has taken the buried job's dedup key, so both will run. Messages for"
+        " that key reach only the other job. If one run is enough, cancel one of them."),
     "cancel_breaks_order": WarningKind(
         True, True,
         "The next job of the ordered group can start while the cancelled handler is still"

@@ -117,7 +117,7 @@ class Chain:
             if flow is None or (final := _steps.run(flow.end(error))) is error:
                 raise
             raise final or error from None
-        if (flow := self._job._flow) and (final := _steps.run(flow.end(None))) is not None:
+        if (flow := self._job._flow_at_end()) and (final := _steps.run(flow.end(None))) is not None:
             raise final
         self._succeed()
 
@@ -135,7 +135,7 @@ class Chain:
             if flow is None or (final := await _steps.run_async(flow.end(error))) is error:
                 raise
             raise final or error from None
-        flow = self._job._flow
+        flow = self._job._flow_at_end()
         if flow is not None and (final := await _steps.run_async(flow.end(None))) is not None:
             raise final
         self._succeed()

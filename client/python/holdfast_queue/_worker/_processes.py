@@ -75,7 +75,8 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
 def _describe(job: Job, call: Job) -> Described:
     names = _JOB_FIELDS + _OPTIONAL_FIELDS + _WORKFLOW_FIELDS
     arguments = {name: getattr(job, name) for name in names}
-    flow = {name: getattr(job, name) for name in ("_allows_waits", "_resends_children", "_path")}
+    facts = ("_allows_waits", "_allows_unread_rows", "_resends_children", "_path")
+    flow = {name: getattr(job, name) for name in facts}
     rows = b""
     if (history := job._history) is not None:
         page = messages.ListStepsResponse(steps=history.rows, log_micros=history.now)

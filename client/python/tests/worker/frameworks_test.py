@@ -20,6 +20,7 @@ from durable_test import FlowCase, Handler
 from node_case import main
 
 from holdfast_queue import Job, RetryPolicy, TypedJson
+from holdfast_queue._job import _probes, _transactions
 from holdfast_queue._job._writes import Writes, classify
 
 Board = enum.Enum("Board", {"HALF": "half"})
@@ -124,6 +125,20 @@ class TransactionsTest(FlowCase):
             transaction.set_rollback(True)
 
         self.expect(root, 0, ["cursor", "select", "unused"])
+
+    def test_no_step_outlives_a_rollback_if_a_probe_of_writes_is_broken(self) -> None:
+        @transaction.atomic
+        def root(job: Job) -> None:
+            job.step("unused", lambda: None)
+            transaction.set_rollback(True)
+
+        for probe, blind in (("holds_driver", False), ("_judge_read", Writes.NONE)):
+            broken = mock.patch.object(_transactions, probe, return_value=blind)
+            with broken, mock.patch.dict(_probes._results, clear=True):
+                self.hf = self.node.client()  # Each client gives a warning once.
+                with self.assertLogs("holdfast_queue") as logs:
+                    self.expect(root, 0, [])
+            self.assertIn("[runtime_probe_failed]", str(logs.output))
 
     def test_a_step_that_only_reads_survives_a_rollback_and_a_wait(self) -> None:
         meta = type("Meta", (), {"app_label": "shop", "db_table": "invoices"})

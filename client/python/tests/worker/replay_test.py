@@ -157,27 +157,43 @@ class ErrorsTest(StepCase):
         self.assertEqual((self.result(), self.runs), (3, {"card": 1, "wallet": 1}))
         self.assertIn("[retry_keeps_failure]", str(logs.output))
 
-    def test_an_incomplete_error_never_leads_into_another_branch(self) -> None:
+    def test_reading_a_part_that_was_not_stored_buries_the_job(self) -> None:
         def fetch() -> None:
             self.runs["fetch"] += 1
             error = OSError("not found")
-            error.response = SimpleNamespace(status=404)
+            error.response = SimpleNamespace(status=404, text="gone")
             raise error
 
-        def root(job: Job) -> None:
+        def root(job: Job) -> Any:
             try:
                 job.step("fetch", fetch)
             except OSError as error:
-                is_known = error.response.status if job.data else hasattr(error, "response")
-                self.step(job, "create" if is_known else "wrong")
+                with contextlib.suppress(Exception):
+                    found = getattr(error.response, job.data)
+            job.sleep(1)
+            return found
+
+        self.start(root, "status")
+        self.assertEqual((self.result(), self.runs), (404, {"fetch": 1}))
+        self.start(root, "text")
+        self.assertRegex(self.failure(), r"read response\.text .* inside the step.* --step fetch")
+        self.assertEqual(self.runs, {"fetch": 2})
+
+    def test_an_error_without_its_class_buries_the_job_on_another_path(self) -> None:
+        def root(job: Job) -> None:
+            kind = type("Local", (Exception,), {"__qualname__": f"Local{len(self.events)}"})
+
+            def fetch() -> None:
+                self.runs["fetch"] += 1
+                raise kind
+
+            with contextlib.suppress(kind):
+                job.step("fetch", fetch)
             job.sleep(1)
 
-        with self.assertLogs("holdfast_queue") as logs:
-            for reads_field in (True, False):
-                self.runs.clear()
-                self.assertEqual(self.start(root, reads_field).failed, 0)
-                self.assertEqual((self.result(), self.runs), (None, {"fetch": 2, "create": 1}))
-        self.assertIn("[step_error_not_rebuilt]", str(logs.output))
+        self.start(root)
+        self.assertRegex(self.failure(), "could not fully rebuild .* inside the step")
+        self.assertEqual(self.runs, {"fetch": 1})
 
     def test_attempts_wait_for_the_backoff_and_outlast_the_limit_of_the_job(self) -> None:
         async def root(job: Job) -> Any:
@@ -289,7 +305,7 @@ class MessagesTest(StepCase):
             self.hf.send(self.root, name="m")
         with self.assertLogs("holdfast_queue") as logs:
             self.drain()
-        self.assertRegex(str(logs.output), r"has left 2 messages unread.*\[messages_unread\]")
+        self.assertRegex(str(logs.output), r"unread messages.*\[messages_unread\]")
 
     def test_the_winner_of_a_race_is_not_taken_for_a_yes(self) -> None:
         self.start(lambda job: bool(job.first(job.receive("approved"), job.timer("1h"))))

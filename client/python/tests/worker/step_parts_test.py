@@ -6,8 +6,10 @@ import dataclasses
 import json
 import subprocess
 import sys
+import traceback
 import unittest
-from typing import Any
+from types import SimpleNamespace
+from typing import Any, NoReturn
 from unittest import mock
 
 from holdfast_queue import HoldfastError, Retry, StepFailed
@@ -23,8 +25,23 @@ class Frozen(Exception):
     code: int
 
 
+class Read(Exception):
+    pass
+
+
+class Printed(Exception):
+    """As the errors of aiohttp."""
+
+    def __str__(self) -> str:
+        return f"{self.status} from {self.request.url}"
+
+
+def on_read(path: str) -> NoReturn:
+    raise Read(path)
+
+
 def rebuilt(facts: object) -> tuple[Any, bool]:
-    return rebuild(parse(text_row(ERROR, "s", json.dumps(facts))))
+    return rebuild(parse(text_row(ERROR, "s", json.dumps(facts))), on_read)
 
 
 def rows(*times: int) -> list[Any]:
@@ -59,8 +76,33 @@ class ErrorsTest(unittest.TestCase):
         facts = describe(error)
         self.assertNotIn("s3", json.dumps(facts))
         copy, is_exact = rebuilt(facts)
-        found = copy.status, len(vars(copy)), len(str(copy)), is_exact
+        found = copy.status, len(facts["fields"]), len(str(copy)), is_exact
         self.assertEqual(found, (402, 32, 2000, False))
+
+    def test_a_response_keeps_its_status_and_reports_other_reads(self) -> None:
+        error = OSError("402")
+        error.response = SimpleNamespace(status_code=402, text="s3", headers={"a": "s3"})
+        error.__cause__ = KeyError("k")
+        self.assertNotIn("s3", json.dumps(describe(error)))
+        copy, is_exact = rebuilt(describe(error))
+        found = copy.response.status_code, bool(copy.response), repr(copy.__cause__), is_exact
+        self.assertEqual(found, (402, True, "KeyError('k')", True))
+        for read in (str, len, list, lambda one: one.text, lambda one: isinstance(one, dict)):
+            self.assertRaises(Read, read, copy.response)
+
+    def test_logging_reads_nothing(self) -> None:
+        printed = Printed()
+        vars(printed).update(status=402, request=SimpleNamespace(url="/pay"))
+        for error in (printed, OSError(object()), ValueError([1], [2])):
+            copy, is_exact = rebuilt(describe(error))
+            lines = traceback.format_exception(type(copy), copy, None)
+            self.assertIn(f"{type(error).__name__}: {error}", lines[-1])
+            self.assertIn(type(error).__name__, f"{copy!r} {vars(copy)}")
+            self.assertEqual((isinstance(copy, type(error)), is_exact), (True, True))
+
+    def test_a_partial_error_of_an_older_worker_is_not_exact(self) -> None:
+        facts = {"type": "builtins.OSError", "message": "402", "partial": True}
+        self.assertFalse(rebuilt(facts)[1])
 
     def test_only_loaded_classes_of_errors_are_used(self) -> None:
         for name in ("wave.Error", "builtins.dict", "builtins.SystemExit", "TypeError", 7):

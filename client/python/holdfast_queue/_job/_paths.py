@@ -1,0 +1,129 @@
+"""Notices that a replay has left the path that its rows describe. Callers hold the run's lock."""
+
+from __future__ import annotations
+
+import bisect
+import itertools
+import math
+import shlex
+from collections.abc import Collection, Iterable, Iterator
+
+from . import _step_rows as kinds
+from ._child_calls import Calls
+from ._outcomes import Bury, Snooze
+from ._run import Run, text_row
+from ._step_history import BEFORE_PATCH, PATCHED, RECEIVE_COUNT, RECEIVES, SKIPPED
+from ._step_names import Names
+from ._waits import First, Receive, Timer, Wait
+
+BRANCH_GRACE_S = 1.0  # for another branch to reach a patch
+_DELAY_MIN_S, _DELAY_MAX_S, _BURY_AFTER_S = 1, 60, 3600
+_EARLIER_NAMES_MAX = 100
+_OF_WORK_DONE = (kinds.VALUE, kinds.ATTEMPT, kinds.RESET)
+
+
+class Paths:
+    """asked: the names of the messages that this run has asked for."""
+
+    def __init__(self, run: Run, names: Names, asked: Collection[str]) -> None:
+        self._run, self._history, self._names, self._asked = run, run.history, names, asked
+        self._stored = len(run.history.rows)
+
+    def skipped(self, step: str = "", waits: Iterable[Wait] = (), *, is_end: bool = False) -> str:
+        """The patch that forbids this step or these waits, and what starts with them. Or ""."""
+        history = self._history
+        for patch, index in history.patches.items():
+            if patch in self._names.used or self._has_reached_follower(index):
+                continue
+            rows = [history.reached.get(step, math.inf)] if step else []
+            rows += self._first_rows([*waits, *filter(_is_unstarted, self._run.live)])
+            # A kick may repeat work that precedes the patch.
+            if is_end or max(rows, default=0) > index:
+                return patch
+        return ""
+
+    def _first_rows(self, waits: Iterable[Wait]) -> Iterator[float]:
+        history = self._history
+        for wait in waits:
+            if isinstance(wait, First):
+                yield from self._first_rows(wait.candidates)
+            elif isinstance(wait, Receive):
+                yield history.awaited.get(wait.mailbox.name, math.inf)
+            elif wait.name:
+                steps = wait.steps if isinstance(wait, Calls) else [wait.name]
+                names = (step.removesuffix(history.suffix) for step in steps)
+                yield min((history.reached.get(name, math.inf) for name in names), default=0)
+
+    def _has_reached_follower(self, index: int) -> bool:
+        earlier: set[str] = set()
+        for row in itertools.islice(self._history.rows, index + 1, None):
+            name = self._history.name_in(row)
+            if name and not name.startswith(PATCHED) and name.partition("[")[0] not in earlier:
+                return name in self._names.used
+            text = row.result.value.decode(errors="replace") if row.kind == kinds.NOTE else ""
+            if row.name == BEFORE_PATCH:
+                earlier.update(text.split("\n"))
+            # A receive may have begun before the patch, so reaching it proves nothing.
+            elif row.name == RECEIVES and text:
+                if not all(message in self._asked for message in text.split("\n")):
+                    return False
+            elif row.name == RECEIVE_COUNT and text.isdecimal() and self._run.receives < int(text):
+                return False
+        return True
+
+    def note_earlier_names(self) -> None:
+        """The run has entered a patch. These rows will follow it, but old code reaches them too."""
+        unstored = (
+            name.partition("[")[0]
+            for name, wait in self._names.used.items()
+            if name not in self._history.reached and not name.startswith(PATCHED)
+            and not isinstance(wait, Receive)
+            and not (isinstance(wait, Calls) and not wait.unsent)
+        )
+        if names := list(dict.fromkeys(unstored))[-_EARLIER_NAMES_MAX:]:
+            self._run.pending.append(text_row(kinds.NOTE, BEFORE_PATCH, "\n".join(names)))
+
+    def give_up(self, patch: str) -> None:
+        """Makes the run end without anything that its code has begun."""
+        run, history, job = self._run, self._history, self._run.job
+        attempt, _, first = history.notes.get(SKIPPED, "").partition(" ")
+        goes_on = attempt == str(job.attempt - 1) and first.isdecimal()
+        began = min(int(first), len(history.rows)) if goes_on else len(history.rows)
+        age = max(history.now - history.times[began], 0) / 1e6 if began < len(history.rows) else 0
+        run.pending = [row for row in run.pending if row.kind in _OF_WORK_DONE]
+        run.pending.append(text_row(kinds.NOTE, SKIPPED, f"{job.attempt} {began}"))
+        what = f"the patch {patch.removeprefix(PATCHED)!r}"
+        run.warn("patch_skipped", f"Job {job.id} has entered {what}.")
+        why = (
+            f"the job has entered {what}, but for an hour no worker has had that code. Deploy it "
+            "and kick the job. To let the present code continue instead, run: "
+            f"holdfast jobs kick {job.id} --step {shlex.quote(patch)}"
+        )
+        delay = min(max(age, _DELAY_MIN_S), _DELAY_MAX_S)
+        run.signal = lambda: Bury(why) if age >= _BURY_AFTER_S else Snooze(delay)
+
+    def warn_of_replacement(self, *, has_returned: bool) -> None:
+        """Finds a name that this run has used in place of a finished step that it never used."""
+        history, used = self._history, self._names.used
+        if self._run.is_throttled or self._names.has_caught_up:
+            return
+        unused = {index: name for name, index in history.reached.items() if name not in used}
+        skipped = sorted(index for index, name in unused.items() if history.has_succeeded(name))
+        path = [(history.reached[name], name) for name in used if name in history.reached]
+        later = [math.inf, *itertools.accumulate((index for index, _ in reversed(path)), min)]
+        before = -1
+        for place, (index, name) in enumerate(path, 1):
+            passed = bisect.bisect(skipped, before)
+            is_inserted = before < later[len(path) - place] < index
+            is_last_word = has_returned and index >= self._stored
+            if passed < len(skipped) and skipped[passed] < index and (is_inserted or is_last_word):
+                detail = f"Job {self._run.job.id} has {name!r} for {unused[skipped[passed]]!r}."
+                self._run.warn("replay_left_path", detail)
+                return
+            before = max(before, index)
+
+
+def _is_unstarted(wait: Wait) -> bool:
+    if isinstance(wait, Calls):
+        return bool(wait.unsent)
+    return isinstance(wait, Timer) and not wait.is_started and wait.position() is None
