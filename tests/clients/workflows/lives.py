@@ -67,7 +67,10 @@ class _Patch(_Life):
         added = self._rng.random() < 0.7
         patch = self._op("patched", then=self._work(at_least=int(added)))
         patch["else"] = self._work(at_least=int(not added))
-        return [*self._work(), patch, self._op("step"), self._pause(), self._op("step")]
+        source = self._rng.choice((self._op("timer", hours=9), self._op("call", body=[])))
+        # This is stored only with the patch, although both versions have it.
+        early = [{"op": "start", "source": source}] if self._rng.random() < 0.3 else []
+        return [*self._work(), *early, patch, self._op("step"), self._pause(), self._op("step")]
 
     def faults(self, trial: Trial) -> list[str]:
         paths = [[one for op in self.body for one in op.get(branch, [op])]
@@ -223,6 +226,12 @@ def _require_none(findings: Findings, what: str) -> None:
 
 def check(holdfast: str, command: Command, seeds: range) -> None:
     _require_none(find_faults(holdfast, [command], seeds), f"{len(seeds)} lives")
+
+
+def check_old_release_fails(old_server: str, old: Command) -> None:
+    kinds = find_faults(old_server, [old], range(120)).kinds
+    assert kinds.keys() >= {"Patch", "Cancel", "Inbox"}, f"0.4.0 has only these faults: {kinds}"
+    print(f"on 0.4.0, these of 120 lives have faults: {dict(kinds)}", flush=True)
 
 
 def check_with_old_worker(holdfast: str, old: Command, new: Command) -> None:

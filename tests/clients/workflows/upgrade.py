@@ -1,9 +1,10 @@
-"""Runs generated workflows with the server and the libraries of 0.3.0."""
+"""Runs generated workflows with the server and the libraries of an earlier release."""
 
 import base64
 import contextlib
 import dataclasses
 import json
+import re
 from collections.abc import Sequence
 
 from tests.clients.workflows.compare import check_agreement, workflows_of
@@ -100,8 +101,8 @@ def _work(trial: Trial, workers: Sequence[Command], rounds: int = 1) -> None:
         assert trial.counts()["total_deleted"] > before, "this stage had no work"
 
 
-def check_upgrade(old_server: str, holdfast: str, old: Command, new: Command) -> None:
-    """Workflows that 0.3.0 began pass between old and new workers, at both feature levels."""
+def check_upgrade(old_server: str, holdfast: str, old: Command, new: Command, level: int) -> None:
+    """Workflows that the old release began pass between old and new workers, at both feature levels."""
     workflows = [*map(_staggered, range(90)), *map(_branched, range(10))]
     workflows = [_timeless(one) for one in workflows]
     with Node(old_server, *NODE_FLAGS) as node:
@@ -113,16 +114,16 @@ def check_upgrade(old_server: str, holdfast: str, old: Command, new: Command) ->
         node.restart().wait_ready()
         _work(trial, [old])
         _work(trial, [old, new])
-        assert trial.call("Cluster/GetCluster")["feature_level"] == 7
+        assert trial.call("Cluster/GetCluster")["feature_level"] == level
         assert trial.counts()["suspended"], "no parent waits across the upgrade"
         node.cli("cluster", "upgrade")
-        wait_until(lambda: trial.call("Cluster/GetCluster")["feature_level"] > 7, "the new level")
+        wait_until(lambda: trial.call("Cluster/GetCluster")["feature_level"] > level, "a new level")
         _work(trial, [new])
         _work(trial, [old])
         _work(trial, [old, new], _ROUNDS_MAX)
         trial.collect_effects(0)
         check_agreement(trial, workflows)
-    print(f"{len(workflows)} workflows of 0.3.0 finished across the upgrade", flush=True)
+    print(f"{len(workflows)} workflows of level {level} finished across the upgrade", flush=True)
 
 
 def check_shared_queue(holdfast: str, old: Command, new: Command, dialect: Dialect) -> None:
@@ -142,3 +143,20 @@ def check_shared_queue(holdfast: str, old: Command, new: Command, dialect: Diale
         trial.play(marked + straight)
         check_agreement(trial, marked + straight)
     print(f"{len(marked + straight)} workflows agree with an old and a new worker", flush=True)
+
+
+def check_queue_shared_with_waits(
+    holdfast: str, old: Command, new: Command, dialect: Dialect
+) -> None:
+    """A worker of 0.4.0 can run every job. Steps that fail only at first count in one process."""
+    drafts = (generate(seed, dialect) for seed in range(200))
+    workflows = [one for one in drafts if not re.search(r'"fails": \d\b', json.dumps(one.body))]
+    with contextlib.ExitStack() as stack:
+        trial = TimedTrial(holdfast, stack)
+        stack.enter_context(trial.worker(old))
+        trial.enqueue(workflows)
+        trial.settle()
+        stack.enter_context(trial.worker(new))
+        trial.play(workflows)
+        check_agreement(trial, workflows)
+    print(f"{len(workflows)} workflows that 0.4.0 began agree with two workers", flush=True)
