@@ -118,10 +118,12 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
       });
       unlessCancelled(result, job);
     } catch (error) {
+      if (verdictIn(error)?.kind === 'done') job.beginRunIfPatched();
       if (job.durable !== undefined) return await job.durable.control.threw(error);
       // A child process may have suspended the job.
       if (!job.suspended) throw error;
     }
+    job.beginRunIfPatched();
     return job.durable === undefined ? result : await job.durable.control.returned(result);
   } finally {
     endVerdictWatch();

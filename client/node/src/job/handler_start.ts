@@ -87,3 +87,12 @@ export function noteEnqueue(queue: string, spec: JobSpec): void {
   const job = starting ?? resumed;
   if (job !== undefined && !job.durable?.control.steps.isInside) job.enqueuedTo = queue;
 }
+
+/**
+ * The same for a message without an id.
+ * @internal
+ */
+export function noteSend(name: string): void {
+  const job = starting ?? resumed;
+  if (job !== undefined && !job.durable?.control.steps.isInside) job.sentMessage = name;
+}

@@ -14,7 +14,7 @@ import type { Encoder } from '../model/item';
 import { checkNewJob } from '../model/job_rules';
 import { setOrigin } from '../model/json_numbers';
 import { type Relayed, type Reporter, deliver, toReported } from './progress';
-import { encodeResult } from '../model/results';
+import { encodeReturned } from '../model/results';
 import {
   type JobEnvelope,
   type TypedAttribute,
@@ -281,7 +281,7 @@ export class Job<T = unknown> extends DurableJob {
   toResult(value: unknown): WorkResult | undefined {
     if (!this.needsResult) return undefined;
     if (this.encoded && Object.is(value, this.encoded.value)) return this.encoded.result;
-    return encodeResult(value, this.encoder.codec, this.parentId !== undefined);
+    return encodeReturned(value, this.encoder.codec, this.parentId);
   }
 
   /**

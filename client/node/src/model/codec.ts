@@ -2,7 +2,7 @@
 
 import { types } from 'node:util';
 import { parseGuarded } from './json_numbers';
-import { type Extension, toJsonText } from './json_text';
+import { type Extension, type Simplifies, toJsonText } from './json_text';
 import { show } from './values';
 
 /**
@@ -71,8 +71,8 @@ const TYPED: Extension = {
  * See `toJsonText`. REQUIRES: the codec is plain or typed.
  * @internal
  */
-export function toSimplifiedBody(data: unknown, codec: Codec): Buffer {
-  return Buffer.from(toJsonText(data, kindOf(codec) === 'typed' ? TYPED : undefined, true));
+export function toSimplifiedBody(data: unknown, codec: Codec, simplifies: Simplifies): Buffer {
+  return Buffer.from(toJsonText(data, kindOf(codec) === 'typed' ? TYPED : undefined, simplifies));
 }
 
 function toDate(text: string): Date | undefined {

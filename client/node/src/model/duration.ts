@@ -65,6 +65,17 @@ export function toWaitMs(span: Span, name: string): number {
 }
 
 /**
+ * As `toWaitMs`, for a workflow's wait. A negative span is over: `deadline - Date.now()` becomes
+ * one in a replay.
+ * @internal
+ */
+export function toRemainingMs(span: Span, name: string): number {
+  if (typeof span === 'number' && span < 0) return 0;
+  const isPast = typeof span === 'string' && /^-\d/.test(span);
+  return isPast ? Math.min(0, toMs(span.slice(1), name)) : toWaitMs(span, name);
+}
+
+/**
  * A span in an option of a request; undefined and null mean the server's default.
  * @internal
  */

@@ -52,9 +52,15 @@ function adviceFor(value: unknown): string {
   return ADVICE[tagOf(value)] ?? '';
 }
 
+/**
+ * What may arrive as another type. `items`: undefined in an array. `all`: also a Map, a Set and a
+ * BigInt.
+ * @internal
+ */
+export type Simplifies = 'nothing' | 'items' | 'all';
+
 /** The nearest form in JSON that keeps all of the contents, or else the value itself. */
 function simplified(value: unknown): unknown {
-  if (value === undefined) return null;
   if (typeof value === 'bigint') return String(value);
   if (types.isSet(value)) return [...value];
   if (!types.isMap(value) || ![...value.keys()].every(isScalar)) return value;
@@ -70,7 +76,7 @@ class Converter {
 
   constructor(
     private readonly extension: Extension | undefined,
-    private readonly simplifies: boolean,
+    private readonly simplifies: Simplifies,
   ) {}
 
   /** Returns a copy that holds only what JSON has. */
@@ -93,8 +99,9 @@ class Converter {
     if (isScalar(value) || isRawJson?.(value)) return value;
     // A property that is left out reads as undefined again. In an array it would turn into null.
     if (value === undefined && typeof this.path.at(-1) === 'string') return undefined;
+    if (value === undefined && this.simplifies !== 'nothing') return null;
     const original = value;
-    if (this.simplifies && isScalar((value = simplified(value)))) return value;
+    if (this.simplifies === 'all' && isScalar((value = simplified(value)))) return value;
     if (typeof value !== 'object' || value === null) throw this.refusal(value);
     if (this.ancestors.includes(original)) throw new TypeError(`${this.where()} contains itself`);
     this.ancestors.push(original);
@@ -150,10 +157,13 @@ class Converter {
 
 /**
  * Throws a TypeError with the path of the first value that would not arrive.
- * `simplifies`: a Map, a Set, a BigInt or an undefined item may arrive as another type.
  * @internal
  */
-export function toJsonText(data: unknown, extension?: Extension, simplifies = false): string {
+export function toJsonText(
+  data: unknown,
+  extension?: Extension,
+  simplifies: Simplifies = 'nothing',
+): string {
   const converter = new Converter(extension, simplifies);
   const text = JSON.stringify(converter.convert(data ?? null));
   const { mark } = converter;

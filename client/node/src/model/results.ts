@@ -12,6 +12,7 @@ import {
 } from './codec';
 import { describeError } from './error_text';
 import { ResultFormat, type WorkResult } from '../generated/holdfast/v1/job';
+import type { Simplifies } from './json_text';
 import { RESULT_BYTES_MAX } from './limits';
 import { toText } from './values';
 import type { Warn } from './warning_log';
@@ -39,15 +40,15 @@ export function checkResult(result: WorkResult | undefined, queue: string, warn:
   warn('result_lost', queue, `${String(result.value).replace(/^the /, 'The ')}.`);
 }
 
-function encode(value: unknown, codec: Codec, isForParent: boolean): WorkResult {
+function encode(value: unknown, codec: Codec, simplifies: Simplifies): WorkResult {
   // Such a codec may encrypt, so nothing bypasses it.
   if (kindOf(codec) === 'other') return { format: ResultFormat.BYTES, value: toBody(value, codec) };
   if (typeof value === 'string' || types.isStringObject(value)) {
     return { format: ResultFormat.TEXT, value: Buffer.from(toText(String(value), 'result')) };
   }
   if (isBytes(value)) return { format: ResultFormat.BYTES, value: toBody(value, PLAIN_JSON) };
-  // A parent takes a lost result for a failure, and might undo work that has succeeded.
-  const json = isForParent ? toSimplifiedBody(value, codec) : toBody(value, codec);
+  const json =
+    simplifies === 'nothing' ? toBody(value, codec) : toSimplifiedBody(value, codec, simplifies);
   return { format: ResultFormat.JSON, value: json };
 }
 
@@ -55,16 +56,29 @@ function encode(value: unknown, codec: Codec, isForParent: boolean): WorkResult 
  * Never throws: a value that cannot be kept becomes a lost result that says why.
  * @internal
  */
-export function encodeResult(value: unknown, codec: Codec, isForParent = false): WorkResult {
+export function encodeResult(
+  value: unknown,
+  codec: Codec,
+  simplifies: Simplifies = 'nothing',
+): WorkResult {
   if (value === undefined) return NO_RESULT;
   try {
-    const result = encode(value, codec, isForParent);
+    const result = encode(value, codec, simplifies);
     const bytes = result.value?.length ?? 0;
     if (bytes <= RESULT_BYTES_MAX) return result;
     return lostResult(`the result has ${bytes} bytes, and the limit is 256 KiB`);
   } catch (error) {
     return unencodable(error);
   }
+}
+
+/**
+ * For a handler's value. A parent takes a lost result for a failure, and might undo work that has
+ * succeeded, so a child's result is simplified.
+ * @internal
+ */
+export function encodeReturned(value: unknown, codec: Codec, parentId?: number): WorkResult {
+  return encodeResult(value, codec, parentId === undefined ? 'nothing' : 'all');
 }
 
 /**

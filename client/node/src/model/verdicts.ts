@@ -24,9 +24,12 @@ export interface Holds {
 }
 
 /** @internal */
+export type Unread = Pick<CompleteRequest, 'unreadMessages' | 'unreadRows'>;
+
+/** @internal */
 export interface Suspension extends Pick<
   CompleteRequest,
-  'children' | 'steps' | 'delay' | 'wait' | 'cancel' | 'progress' | 'unreadMessages'
+  'children' | 'steps' | 'delay' | 'wait' | 'cancel' | 'progress' | keyof Unread
 > {
   kind: 'suspend';
 }

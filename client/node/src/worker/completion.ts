@@ -78,7 +78,7 @@ function afterRefusal(error: unknown, { subject }: Sending): End {
 export function needsComplete(job: Job, verdict: Verdict): boolean {
   if (verdict.kind === 'bury') return Boolean(verdict.resets?.length);
   if (verdict.kind !== 'done') return verdict.kind === 'suspend';
-  return job.followUps.length > 0 || job.unreadMessages !== undefined;
+  return job.followUps.length > 0 || job.unread !== undefined;
 }
 
 function rowsOf({ keeper }: Job): number | undefined {
@@ -101,11 +101,10 @@ function toSending(job: Job, verdict: Verdict, worker: string): Sending {
     return { method: 'complete', subject: 'steps', request };
   }
   const result = verdict.kind === 'done' ? verdict.result : undefined;
-  const { unreadMessages } = job;
   const request = {
     lease,
     followUps: job.followUps,
-    ...(unreadMessages !== undefined && { unreadMessages, seenSteps: rowsOf(job) }),
+    ...(job.unread && { ...job.unread, seenSteps: rowsOf(job) }),
     ...(result && { result: resultBeside(job.followUps, result), worker }),
   };
   return { method: 'complete', subject: 'follow-ups', request };

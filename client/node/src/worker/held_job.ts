@@ -105,8 +105,10 @@ export class HeldJob {
     );
   }
 
-  /** When a node said that its handler should stop. Infinity: none has. */
+  /** When a node said that its handler should stop. Infinity: none has, or it must still wait. */
   get endedAt(): number {
+    // Abandoning the handler would start the cleanup beside its step. The timeout still applies.
+    if (this.job.durable?.control.steps.holdsCleanup) return this.leaseEndedAt;
     return Math.min(this.leaseEndedAt, this.cancelledAt);
   }
 

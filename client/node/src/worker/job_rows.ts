@@ -30,6 +30,7 @@ export class JobRows implements StepKeeper {
       nowMicros: logMicros,
       clockMicros: logMicros,
       allowsWaits,
+      allowsUnreadRows: message.allowsUnreadRows ?? false,
       resendsChildren,
     };
   }

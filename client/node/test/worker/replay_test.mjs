@@ -114,23 +114,8 @@ test('straight code with retries writes only old rows, and each value resets the
   assert.deepEqual(await rows(id), ['call c', 'end c', 'sleep sleep', ...values]);
 });
 
-test('a replay that does not recognize an error runs that step again, and nothing else', async (t) => {
-  const { run, step, tries, warnings } = await start(t);
-  class HttpError extends Error {
-    response = { status: 402 };
-  }
-  await run(async (job) => {
-    await step(job, 'bad', new HttpError()).catch(({ response }) =>
-      step(job, response ? 'right' : 'wrong'),
-    );
-    await job.sleep('1d');
-  });
-  assert.equal(tries.join(' '), 'bad right bad');
-  assert.deepEqual(warnings, ['step_error_class_unknown', 'step_error_not_rebuilt']);
-});
-
 test('a stored error keeps its class and simple fields, but no secrets', () => {
-  const again = (error) => rebuild(JSON.parse(JSON.stringify(toStoredError(error))));
+  const again = (error) => rebuild(JSON.parse(JSON.stringify(toStoredError(error))), assert.fail);
   const fields = { code: 7, authToken: 's', config: {}, long: 'x'.repeat(257) };
   const error = again(Object.assign(new RangeError('far'), fields));
   assert.ok(error instanceof RangeError);
@@ -420,10 +405,11 @@ test('a run that stalls outside a step after a suspension gets a warning', (t) =
   assert.deepEqual(codes, ['suspension_skips_finally']);
 });
 
-test('a receive that lost a native race, and a wait outside a step, get warnings', async (t) => {
+test('a hidden receive that lost a race, and a wait outside a step, get warnings', async (t) => {
   const { run, warnings } = await start(t);
   await run(async (job) => {
-    for (let i = 0; i < 2; ++i) await Promise.race([job.receive('word'), job.timer('1d')]);
+    const word = async () => await job.receive('word');
+    for (let i = 0; i < 2; ++i) await Promise.race([word(), job.timer('1d')]);
     await new Promise(setImmediate);
   });
   assert.deepEqual(warnings, ['receive_still_waiting', 'branch_outside_step']);

@@ -4,6 +4,7 @@
 import { WorkflowState } from '../../generated/holdfast/manage/v1/manage';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { type JobInfo, type JobOutcome, toJobInfo, toOutcome } from '../../job/job_info';
+import { noteSend } from '../../job/handler_start';
 import { toStepName } from '../../job/workflow/step_names';
 import type { Codec } from '../../model/codec';
 import { fromDuration, fromTimestamp } from '../../model/duration';
@@ -195,6 +196,7 @@ export async function send(
   const item = options?.orEnqueue;
   if (item !== undefined && !key?.dedupKey)
     throw new TypeError('orEnqueue: name the job by { queue, dedupKey }');
+  if (!messageId) noteSend(name);
   const { jobId } = await client.service.call('sendMessage', {
     ...(key ? { key } : { jobId: toUint64(to, 'id') }),
     name: toStepName(name, 'name'),

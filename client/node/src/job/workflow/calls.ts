@@ -1,7 +1,7 @@
 // The options of `job.call` and `job.map`, and the children that they become.
 
 import crypto from 'node:crypto';
-import { type Span, toWaitMs } from '../../model/duration';
+import { type Span, toRemainingMs } from '../../model/duration';
 import { JOB_HINTS } from '../../model/foreign_options';
 import type { JobSpec } from '../../generated/holdfast/v1/job';
 import type { Child } from '../../generated/holdfast/v1/settle';
@@ -90,7 +90,7 @@ export function toCallSetup(
     queue,
     name: optional(toStepName, set.name, 'name'),
     defaultName: queue.slice(0, DEFAULT_NAME_BYTES_MAX),
-    timeoutMs: optional(toWaitMs, set.timeout, 'timeout'),
+    timeoutMs: optional(toRemainingMs, set.timeout, 'timeout'),
     key: optional(toFunction, set.key, 'key'),
     concurrency: optional(wholeNumber, set.concurrency, 'concurrency', 1, CHILDREN_MAX) ?? Infinity,
     waitOnFailure: set.onFailure !== undefined && oneOf(set.onFailure, 'onFailure', WAITS),

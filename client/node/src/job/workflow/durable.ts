@@ -3,7 +3,7 @@
 import { types } from 'node:util';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { kindOf, isBytes, toBody } from '../../model/codec';
-import { type Span, toDuration, toTimeMs, toTimestamp, toWaitMs } from '../../model/duration';
+import { type Span, toDuration, toTimeMs, toTimestamp, toRemainingMs } from '../../model/duration';
 import { type FollowUpOptions, encodeFollowUp } from '../../model/follow_ups';
 import { toItems } from '../../model/item';
 import { checkNewJob } from '../../model/job_rules';
@@ -16,7 +16,7 @@ import { itemsOfCall, itemsOfMap } from './call_items';
 import { type MapOptions, digestOf, toCallSetup } from './calls';
 import { First } from './first';
 import { type CancellableHandle, WaitHandle, never } from './handle';
-import { CARRIED, textOf } from './fold';
+import { CARRIED, PATCHED, textOf } from './fold';
 import { jsonRow } from './history';
 import { Receive } from './inbox';
 import { LocalStep } from './local_step';
@@ -92,7 +92,7 @@ export class Durable {
     const deadline =
       how === 'timer' && types.isDate(when)
         ? { dueTime: toTimestamp(toTimeMs(when, 'time')) }
-        : { delay: toDuration(toWaitMs(when as Span, 'duration')) };
+        : { delay: toDuration(toRemainingMs(when as Span, 'duration')) };
     const name = this.claim(TIMER_OPTIONS.read(options).name, how);
     const timer = this.control.outgoing.timers.add(name, deadline);
     timer.isSleep = how === 'sleep';
@@ -103,15 +103,8 @@ export class Durable {
     if (!this.beginNew('job.receive')) return never();
     const { inbox, timers } = this.control.outgoing;
     const message = toStepName(given, 'name');
-    const timeoutMs = optional(toWaitMs, RECEIVE_OPTIONS.read(options).timeout, 'timeout');
+    const timeoutMs = optional(toRemainingMs, RECEIVE_OPTIONS.read(options).timeout, 'timeout');
     const name = this.claim(undefined, cut(`receive:${message}`, DEFAULT_NAME_BYTES_MAX));
-    const [earlier] = inbox.lineOf(message).receives;
-    if (earlier?.waiters !== undefined) {
-      this.run.job.logWarning(
-        'receive_still_waiting',
-        `Two receives await the message '${message}'.`,
-      );
-    }
     return this.handleOf(new Receive(name, message, timers.timeoutOf(name, timeoutMs), inbox));
   }
 
@@ -132,16 +125,17 @@ export class Durable {
 
   patched(given: string): boolean {
     const { run } = this;
-    this.beginNew('job.patched');
-    const name = `patched:${toStepName(given, 'name')}`;
+    const isRunning = this.beginNew('job.patched');
+    const name = PATCHED + toStepName(given, 'name');
     let isPatched = this.patches.get(name);
     if (isPatched !== undefined) return isPatched;
     const stored = run.history.steps.get(run.claim(name, true))?.end;
     isPatched =
       stored === undefined
-        ? !run.isBehind() && !this.control.outgoing.inbox.isBehind
+        ? !run.isBehind() && !this.control.outgoing.inbox.isBehind()
         : textOf(stored) === 'true';
-    if (stored === undefined) run.history.pending.push(jsonRow(StepKind.CHOICE, name, isPatched));
+    if (stored === undefined && isRunning)
+      run.history.pending.push(jsonRow(StepKind.CHOICE, name, isPatched));
     this.patches.set(name, isPatched);
     return isPatched;
   }
@@ -180,7 +174,7 @@ export class Durable {
     }
     const isJson = kindOf(codec) === 'typed' || (kindOf(codec) === 'plain' && !isBytes(data));
     const result = { format: isJson ? ResultFormat.JSON : ResultFormat.BYTES, value };
-    this.control.restart ??= () => {
+    this.control.restart = () => {
       const { messages, receivedIds } = this.control.outgoing.inbox.carry();
       const restarts = history.restarts + 1;
       const carried = this.lastOnAbort ? [{ ...this.lastOnAbort, name: CARRIED }] : [];

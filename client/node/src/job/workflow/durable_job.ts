@@ -3,6 +3,7 @@
 import type { CallOptions, MapOptions } from './calls';
 import { runDeferred } from './cleanup';
 import { Durable } from './durable';
+import { isTruePatch } from './fold';
 import type { FollowUpOptions } from '../../model/follow_ups';
 import type { StepKeeper } from './keeper';
 import { RunControl } from './run_control';
@@ -12,7 +13,7 @@ import { toFunction } from '../../model/values';
 import type { Span } from '../../model/duration';
 import type { CallHandle, CancellableHandle } from './handle';
 import type { Job } from '../job';
-import type { Suspension } from '../../model/verdicts';
+import type { Suspension, Unread } from '../../model/verdicts';
 
 /**
  * When every branch of a handler waits for a handle and no step runs, its job is suspended and
@@ -46,11 +47,15 @@ export abstract class DurableJob {
   /** @internal */
   suspension: Suspension | undefined;
   /** @internal For its completion. Undefined: it has nothing to do with messages. */
-  unreadMessages: number | undefined;
+  unread: Unread | undefined;
   /** @internal */
   deferred: (() => unknown)[] | undefined;
   /** @internal The queue of a job that this run has added outside a step. */
   enqueuedTo: string | undefined;
+  /** @internal The name of a message that this run has sent outside a step. */
+  sentMessage: string | undefined;
+  /** @internal A child process has the handler's run, so this object sees none of it. */
+  runsInChild = false;
 
   /** For middleware: `next` has resolved because the job is being suspended, and is not done. */
   get suspended(): boolean {
@@ -92,8 +97,8 @@ export abstract class DurableJob {
 
   /**
    * Runs `work` at least once, and stores its value. Resolves with the value as it was encoded and
-   * decoded, so a Date becomes a string unless the codec keeps it. A value that cannot be encoded
-   * or has more than 256 KiB buries the job.
+   * decoded, so a Date becomes a string unless the codec keeps it. In an array, undefined becomes
+   * null. A value that cannot be encoded or has more than 256 KiB buries the job.
    *
    * If `work` throws and the handler goes on, replays get that error again: see `registerErrors`.
    * If the error ends the handler at once, the job's retry runs `work` again. With `attempts`, the
@@ -113,7 +118,7 @@ export abstract class DurableJob {
     return this.run('step').step(name, work, options);
   }
 
-  /** Resolves after `duration`. It runs beside other sleeps and calls. */
+  /** Resolves after `duration`, or at once if that is negative. It runs beside other waits. */
   sleep(this: Job, duration: Span, name?: string): Promise<void> {
     return this.run('sleep').timer('sleep', duration, { name });
   }
@@ -151,8 +156,9 @@ export abstract class DurableJob {
 
   /**
    * Ends this run as a return does, and starts the job again with `data` and without its steps. The
-   * job keeps its id, key, parent and unread messages. Write `return job.restart(data)`. Throws if
-   * the data has more than 256 KiB, or the run has follow-ups.
+   * job keeps its id, key, parent and unread messages. Write `return job.restart(data)`, because
+   * no step, call or wait starts afterwards. Throws if the data has more than 256 KiB, or the run
+   * has follow-ups.
    */
   restart(this: Job, data?: unknown): Promise<never> {
     return this.run('restart').restart(data);
@@ -172,7 +178,10 @@ export abstract class DurableJob {
     this.run('onAbort').onAbort(queue, data, options);
   }
 
-  /** Guards new code. False if the job had already passed this point with the old code. */
+  /**
+   * Guards new code. False if the job had already passed this point with the old code. Once it is
+   * true, a worker with the old code gives the job back, and buries it after an hour.
+   */
   patched(this: Job, name: string): boolean {
     return this.run('patched').patched(name);
   }
@@ -199,7 +208,20 @@ export abstract class DurableJob {
 
   /** @internal */
   forgetRun(): void {
-    this.durable = this.unreadMessages = this.enqueuedTo = undefined;
+    this.durable = this.unread = this.enqueuedTo = this.sentMessage = undefined;
+  }
+
+  /**
+   * For a handler that has ended. Old code that calls none of these methods can skip a patch too.
+   * @internal
+   */
+  beginRunIfPatched(this: Job): void {
+    if (!this.isReplaying || this.durable !== undefined || this.runsInChild) return;
+    try {
+      if (this.keeper?.state().rows.some(isTruePatch)) this.run('patched');
+    } catch {
+      // This process cannot read steps, which a plain handler does not need.
+    }
   }
 
   private run(this: Job, method: string): Durable {

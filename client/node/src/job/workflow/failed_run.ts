@@ -9,6 +9,7 @@ import { LocalStep } from './local_step';
 import type { Reactions } from './reactions';
 import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
+import { kickCommand } from './step_names';
 import type { Work } from './wait';
 
 const CAUSES_MAX = 10_000;
@@ -37,11 +38,10 @@ function withCauses(error: unknown): Set<unknown> {
 function afterUndo({ job }: Run, failed: Work, error: unknown): Error {
   const { type, message } = describeError(error);
   const name = (failed instanceof Call && failed.resets()[0]) || failed.name;
-  const word = /^[\w.:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
   const advice =
     `The handler has acted on the failure of the step '${name}', so a retry or a kick does not ` +
     'repeat it. To run it again, throw new Retry(error) from the handler, or run: ' +
-    `holdfast jobs kick ${job.id} --step ${word}`;
+    kickCommand(job.id, name);
   const burial = new Bury(`${cut(message, REASON_BYTES_MAX)}. ${advice}`, { cause: error });
   return Object.assign(burial, { name: type || burial.name });
 }

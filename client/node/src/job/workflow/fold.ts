@@ -22,9 +22,33 @@ export const RECEIVES = 'receives';
 /** The NOTE that says how many receives a run has begun. */
 export const RECEIVE_COUNT = 'receive_count';
 
+/** The NOTE of a run that has skipped a patch. Its text is `ATTEMPT FIRST_ROW`. */
+export const PATCH_SKIPPED = 'patch_skipped';
+/** The NOTE with the row of a message that the loser of a native race has left to others. */
+export const PASSED_ON = 'passed_on';
+/** Begins the name of a patch's CHOICE. */
+export const PATCHED = 'patched:';
+
+/** A patch that the job has entered. */
+export interface Patch {
+  readonly at: number;
+  /** The first later row that names a step, call, timer, race or receive. */
+  follower?: Step;
+}
+
 export function textOf(row: Step): string {
   return row.result?.value?.toString() ?? '';
 }
+
+export function isTruePatch(row: Step): boolean {
+  return row.kind === StepKind.CHOICE && !!row.name?.startsWith(PATCHED) && textOf(row) === 'true';
+}
+
+/** The kinds of rows that a handler's own call leads to. */
+const NAMING = new Set([
+  ...[StepKind.CALL, StepKind.VALUE, StepKind.ERROR, StepKind.ATTEMPT],
+  ...[StepKind.SLEEP, StepKind.TIMER, StepKind.CHOICE],
+]);
 
 /** By its first row, so a fold lasts as long as the worker caches those rows. */
 const kept = new WeakMap<Step, Fold>();
@@ -32,14 +56,21 @@ const KEPT_ROWS_MIN = 32;
 
 export class Fold {
   readonly steps = new Map<string, StoredStep>();
-  /** The indexes of the MESSAGE rows, including repeated ones. */
+  /** The indexes of the MESSAGE rows, including repeated ones, and of NOTEs with received ids. */
   readonly messages: number[] = [];
   readonly notes = new Map<string, string>();
-  /** The names in all RECEIVES notes. A receive has no row of its own. */
-  readonly awaited = new Set<string>();
+  /** The names in RECEIVES notes, each with its first such row. A receive has no other row. */
+  readonly awaited = new Map<string, number>();
+  /** The first row of each step, call, timer and race, even if it was reset since. */
+  readonly firstRows = new Map<string, number>();
+  readonly patches = new Map<string, Patch>();
+  /** The rows in PASSED_ON notes. */
+  readonly passedOn = new Set<number>();
+  hasCleanup = false;
   openChildren = 0;
   onAborts = 0;
   lastDueMicros = 0n;
+  private readonly unfollowed: Patch[] = [];
   private folded = 0;
   private last: Step | undefined;
 
@@ -61,6 +92,7 @@ export class Fold {
 
   private fold(row: Step): void {
     const { kind, name = '', dueMicros = 0n } = row;
+    if (NAMING.has(kind as StepKind)) this.foldName(name, row);
     switch (kind) {
       case StepKind.CALL: {
         const step = this.entry(name);
@@ -78,6 +110,7 @@ export class Fold {
       case StepKind.RESET:
         this.decide(name, row);
         this.steps.delete(name);
+        this.patches.delete(name);
         if ((this.steps.get(`${name}:timeout`)?.timerAt ?? -1) >= 0)
           this.steps.delete(`${name}:timeout`);
         break;
@@ -93,16 +126,43 @@ export class Fold {
         this.entry(name).failedTries += 1;
         break;
       case StepKind.NOTE:
-        this.notes.set(name, textOf(row));
-        if (name !== RECEIVES) break;
-        for (const message of textOf(row).split('\n')) if (message) this.awaited.add(message);
+        this.foldNote(name, row);
         break;
       case StepKind.MESSAGE:
         this.messages.push(this.folded);
         break;
       case StepKind.ON_ABORT:
+        this.hasCleanup = true;
         if (name !== CARRIED) this.onAborts += 1;
     }
+  }
+
+  private foldName(name: string, row: Step): void {
+    if (row.kind !== StepKind.CHOICE || !name.startsWith(PATCHED)) {
+      if (!this.firstRows.has(name)) this.firstRows.set(name, this.folded);
+      this.follow(row);
+    } else if (isTruePatch(row) && !this.steps.has(name)) {
+      const patch = { at: this.folded };
+      this.patches.set(name, patch);
+      this.unfollowed.push(patch);
+    }
+  }
+
+  private foldNote(name: string, row: Step): void {
+    const text = textOf(row);
+    this.notes.set(name, text);
+    if (row.receivedIds?.length) this.messages.push(this.folded);
+    if (name === PASSED_ON) this.passedOn.add(Number(text));
+    if (name === RECEIVE_COUNT) this.follow(row);
+    if (name !== RECEIVES || text === '') return;
+    this.follow(row);
+    for (const message of text.split('\n'))
+      if (!this.awaited.has(message)) this.awaited.set(message, this.folded);
+  }
+
+  private follow(row: Step): void {
+    if (this.unfollowed.length === 0) return;
+    for (const patch of this.unfollowed.splice(0)) patch.follower = row;
   }
 
   private decide(name: string, row: Step): void {

@@ -41,6 +41,8 @@ export interface HandleOwner {
   /** Throws if the handler may not wait here. */
   awaited(wait: Wait): Promise<unknown>;
   cancel(wait: Wait): void;
+  /** The handler, an `await` or a combinator has read the `then` of a handle. */
+  touched(wait: Wait): void;
 }
 
 /** @internal */
@@ -60,25 +62,41 @@ export function never<T>(): CancellableHandle<T> {
 abstract class Thenable<R> implements Promise<R> {
   declare readonly [Symbol.toStringTag]: string;
 
-  constructor(readonly wait: Wait) {}
+  constructor(
+    readonly owner: HandleOwner,
+    readonly wait: Wait,
+  ) {}
 
-  then<A = R, B = never>(
-    fulfilled?: ((value: R) => A | PromiseLike<A>) | null,
-    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<A | B> {
-    const promise = this.subscribe().then(fulfilled, rejected);
-    if (!rejected) return new Derived(this.wait, promise);
-    this.wait.isAsked = true;
-    return promise;
+  /** A combinator reads this from all its arguments before it calls any. That shows the group. */
+  get then(): Promise<R>['then'] {
+    this.owner.touched(this.wait);
+    // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called on this object
+    return this.chain;
+  }
+
+  /** Spies and tracing wrappers assign to `then`. */
+  set then(value: Promise<R>['then']) {
+    Object.defineProperty(this, 'then', { value, writable: true, configurable: true });
   }
 
   catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<R | B> {
     this.wait.noteChain();
-    return this.then(undefined, rejected);
+    this.wait.isCaught = true;
+    return this.chain(undefined, rejected);
   }
 
   finally(last?: (() => void) | null): Promise<R> {
-    return new Derived(this.wait, this.subscribe().finally(last));
+    return new Derived(this.owner, this.wait, this.subscribe().finally(last));
+  }
+
+  private chain<A = R, B = never>(
+    fulfilled?: ((value: R) => A | PromiseLike<A>) | null,
+    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    const promise = this.subscribe().then(fulfilled, rejected);
+    if (!rejected) return new Derived(this.owner, this.wait, promise);
+    this.wait.isAsked = true;
+    return promise;
   }
 
   protected abstract subscribe(): Promise<R>;
@@ -92,14 +110,23 @@ class Derived<R> extends Thenable<R> {
   private isUsed = false;
 
   constructor(
+    owner: HandleOwner,
     wait: Wait,
     private readonly promise: Promise<R>,
   ) {
-    super(wait);
+    super(owner, wait);
     wait.noteChain();
-    promise.catch((error: unknown) => {
-      if (!this.isUsed && error !== wait.rejection?.error) throw error;
-    });
+    wait.openChains += 1;
+    promise.then(
+      (value) => {
+        wait.openChains -= 1;
+        wait.hasChainedValue ||= value !== undefined;
+      },
+      (error: unknown) => {
+        wait.openChains -= 1;
+        if (!this.isUsed && error !== wait.rejection?.error) throw error;
+      },
+    );
   }
 
   protected subscribe(): Promise<R> {
@@ -110,13 +137,6 @@ class Derived<R> extends Thenable<R> {
 
 /** @internal */
 export class WaitHandle<R> extends Thenable<R> implements CancellableHandle<R> {
-  constructor(
-    readonly owner: HandleOwner,
-    wait: Wait,
-  ) {
-    super(wait);
-  }
-
   cancel(): void {
     this.owner.cancel(this.wait);
   }

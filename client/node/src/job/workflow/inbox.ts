@@ -1,7 +1,8 @@
 // Matches messages to receives. The receives of a name form a line, and take its messages in order.
 // One that times out, is cancelled or loses a `first` leaves the line without a message.
 
-import type { Step } from '../../generated/holdfast/v1/job';
+import { type Step, StepKind } from '../../generated/holdfast/v1/job';
+import type { Unread } from '../../model/verdicts';
 import { RECEIVE_COUNT } from './fold';
 import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
@@ -13,7 +14,7 @@ const IDS_MAX = 1_000;
 
 interface Line {
   /** The rows of the messages that no receive has taken. */
-  readonly unread: Set<number>;
+  unread: Set<number>;
   readonly receives: Set<Receive>;
 }
 
@@ -23,6 +24,8 @@ interface Match {
 }
 
 export class Receive extends Wait {
+  /** How many native races it has lost. */
+  lostRaces = 0;
   private end: Match | undefined;
 
   constructor(
@@ -35,6 +38,12 @@ export class Receive extends Wait {
     inbox.asked.add(message);
     inbox.receiveCount += 1;
     this.join();
+  }
+
+  /** The row of the message that it has taken, or would take now. */
+  get row(): number | undefined {
+    const match = this.end ?? this.match();
+    return match?.by === 'message' ? match.position[0] : undefined;
   }
 
   position(): Position | undefined {
@@ -64,6 +73,15 @@ export class Receive extends Wait {
     if (this.end === undefined) this.leave({ position: AT_ONCE, by: 'cancel' });
   }
 
+  /** Leaves the line, and its message to the next receive. It may be awaited again. */
+  giveUp(): void {
+    const { line, end } = this;
+    if (end !== undefined) line.unread = new Set([end.position[0], ...line.unread]);
+    line.receives.delete(this);
+    this.end = this.waiters = undefined;
+    this.lostRaces = 0;
+  }
+
   private get line(): Line {
     return this.inbox.lineOf(this.message);
   }
@@ -73,7 +91,7 @@ export class Receive extends Wait {
     this.line.receives.delete(this);
     if (end.by === 'message') this.line.unread.delete(end.position[0]);
     if (end.by === 'timeout') this.timeout?.finish();
-    else this.timeout?.drop();
+    else if (end.by === 'cancel' || this.lostRaces === 0) this.timeout?.drop();
   }
 
   /** What it gets if the line stays as it is. */
@@ -105,11 +123,11 @@ export class Inbox {
 
   constructor(readonly run: Run) {}
 
-  /** Whether an earlier run has waited in a receive that this one has not begun. */
-  get isBehind(): boolean {
-    if (this.receiveCount < Number(this.run.history.fold.notes.get(RECEIVE_COUNT) ?? 0))
-      return true;
-    return [...this.run.history.fold.awaited].some((name) => !this.asked.has(name));
+  /** Whether an earlier run has waited after `row` in a receive that this one has not begun. */
+  isBehind(row = -1): boolean {
+    const { notes, awaited } = this.run.history.fold;
+    if (this.receiveCount < Number(notes.get(RECEIVE_COUNT) ?? 0)) return true;
+    return [...awaited].some(([name, first]) => first > row && !this.asked.has(name));
   }
 
   get hasReceives(): boolean {
@@ -122,6 +140,14 @@ export class Inbox {
     return isUsed ? this.unread().length : undefined;
   }
 
+  /** For a restart or a finish. Undefined: as above. */
+  report(): Unread | undefined {
+    const unreadMessages = this.unreadCount;
+    if (unreadMessages === undefined) return undefined;
+    const { allowsUnreadRows } = this.run.history.state;
+    return { unreadMessages, ...(allowsUnreadRows && { unreadRows: this.unread() }) };
+  }
+
   lineOf(name: string): Line {
     this.sort();
     return this.entry(name);
@@ -131,7 +157,7 @@ export class Inbox {
     return this.run.history.state.rows[index] as Step;
   }
 
-  /** What a restart keeps. */
+  /** What a restart keeps, except the messages that the server carries over. */
   carry(): { messages: Step[]; receivedIds: string[] } {
     const messages = this.unread().map((index) => {
       const { kind, name, result, messageId } = this.rowAt(index);
@@ -139,7 +165,8 @@ export class Inbox {
     });
     const received = new Set(this.knownIds);
     for (const { messageId = '' } of messages) received.delete(messageId);
-    return { messages, receivedIds: [...received].slice(-IDS_MAX) };
+    const receivedIds = [...received].slice(-IDS_MAX);
+    return { messages: this.run.history.state.allowsUnreadRows ? [] : messages, receivedIds };
   }
 
   private get knownIds(): Set<string> {
@@ -155,8 +182,9 @@ export class Inbox {
   private sort(): void {
     const { messages } = this.run.history.fold;
     for (const index of messages.slice(this.sorted)) {
-      const { name = '', messageId = '' } = this.rowAt(index);
-      if (this.knownIds.has(messageId)) continue;
+      const { kind, name = '', messageId = '', receivedIds = [] } = this.rowAt(index);
+      for (const id of receivedIds) this.knownIds.add(id);
+      if (kind !== StepKind.MESSAGE || this.knownIds.has(messageId)) continue;
       if (messageId !== '') this.knownIds.add(messageId);
       this.entry(name).unread.add(index);
     }

@@ -15,6 +15,8 @@ export interface StepState {
   clockMicros: bigint;
   /** The cluster has feature level 8. */
   readonly allowsWaits: boolean;
+  /** The server carries over the unread messages that a restart or a finish names. */
+  readonly allowsUnreadRows: boolean;
   /** The next suspension must list the open children again. */
   readonly resendsChildren: boolean;
 }

@@ -1,8 +1,10 @@
 // The result of one `job.step`: from its row, or from an error that is not stored yet.
 
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
+import { Bury } from '../../model/verdicts';
 import { cut } from '../attempt_notes';
 import { FAILURE_MESSAGE_BYTES_MAX } from '../../model/limits';
+import { excuseRejections } from './abandoned_branches';
 import { textOf } from './fold';
 import { jsonRow } from './history';
 import type { Run } from './run';
@@ -13,10 +15,11 @@ import {
   rebuild,
   toStoredError,
 } from './step_errors';
+import { kickCommand } from './step_names';
 import { AT_ONCE, type Position, type Thrown, Work, atRow } from './wait';
 
-/** The NOTE of a step whose error no replay could rebuild. */
-export const UNSTORED = 'unstored';
+/** Version 0.4.0 wrote this NOTE for a step whose error it could not rebuild. */
+const UNSTORED = 'unstored';
 
 /** Orders new errors among themselves, and after the stored ones. */
 let lastTie = 2 ** 20;
@@ -24,7 +27,7 @@ let lastTie = 2 ** 20;
 export class LocalStep extends Work {
   /** The name that the handler went on to after its error, in this run or an earlier one. */
   next = '';
-  /** Its rebuilt error lacks something, so the handler may react differently. */
+  /** Its rebuilt error differs in a way that nothing watches, so it may mislead the handler. */
   isApproximate = false;
   /**
    * Its error reaches only the steps that await it. The run would otherwise wait for them forever.
@@ -44,13 +47,22 @@ export class LocalStep extends Work {
     if (stored?.end?.kind !== StepKind.ERROR) return;
     const error = parseStoredError(textOf(stored.end));
     this.next = error.next ?? '';
-    this.isApproximate = !error.whole || !isRegistered(error);
-    this.thrown = { error: rebuild(error), position: [error.at ?? stored.endAt, 0, stored.endAt] };
+    this.isApproximate = !(error.whole || error.watched) || !isRegistered(error);
+    const rebuilt = rebuild(error, (field) => this.missed(field));
+    this.thrown = { error: rebuilt, position: [error.at ?? stored.endAt, 0, stored.endAt] };
   }
 
   /** False: the step runs again in each replay until it succeeds. */
   get keepsError(): boolean {
     return this.run.allowsWaits && this.run.history.fold.notes.get(this.name) !== UNSTORED;
+  }
+
+  /** For a replay that its rebuilt error does not serve. */
+  burial(why: string): Bury {
+    return new Bury(
+      `${why}. Catch the error inside the step, and return a value that describes it. To run the ` +
+        `step again, run: ${kickCommand(this.run.job.id, this.name)}`,
+    );
   }
 
   /** The error comes after all rows that the run knows. */
@@ -105,5 +117,16 @@ export class LocalStep extends Work {
 
   resets(): string[] {
     return this.run.history.steps.has(this.name) ? [this.name] : [];
+  }
+
+  /** Buries the job. After the run, middleware and error reporters may read anything. */
+  private missed(field: string): void {
+    const { run } = this;
+    if (run.job.unwind === undefined || run.job.suspended) return;
+    const why = `the handler has read '${field}' of the error of the step '${this.name}'`;
+    const burial = run.fail(this.burial(`${why}, but a replay lacks that field`));
+    excuseRejections([burial]);
+    run.abandon();
+    throw burial;
   }
 }

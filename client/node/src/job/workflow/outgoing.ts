@@ -110,7 +110,8 @@ export class Outgoing {
     return { kind: 'suspend', steps, children, cancel: cancel.concat(others), wait };
   }
 
-  private awaited(): Wait[] {
+  /** The blocked waits, with each race replaced by its handles. */
+  awaited(): Wait[] {
     const waits = [...this.run.turns.blocked];
     const hasRace = waits.some((wait) => wait instanceof First);
     return hasRace ? waits.flatMap((wait) => First.leavesOf(wait)) : waits;

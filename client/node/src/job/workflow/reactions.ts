@@ -8,11 +8,6 @@ import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import { type Wait, Work } from './wait';
 
-/**
- * V8 shows such a frame in a function whose promise is one of several that are awaited together.
- */
-const BRANCH = /^ +at async (Promise\.(all|allSettled|any)|\w*Search\.follow) /m;
-
 export class Reactions {
   /** The steps, calls and maps, in order. Of the replayed successes, only the first is needed. */
   readonly work: Work[] = [];
@@ -32,7 +27,7 @@ export class Reactions {
   /** Its result began this turn. */
   private current: Wait | undefined;
   /** The running code has awaited `current` itself, and not through a combinator. */
-  private isDirect = false;
+  isDirect = false;
 
   constructor(private readonly run: Run) {}
 
@@ -40,8 +35,8 @@ export class Reactions {
     return Array.from(this.delivered.keys(), (work) => work.failure()?.error);
   }
 
-  /** Call it after the waiters were notified. */
-  released(wait: Wait): void {
+  /** Call it after the waiters were notified. `needsDirect`: the caller will read `isDirect`. */
+  released(wait: Wait, needsDirect: boolean): void {
     this.current = wait;
     const error = wait.rejection?.error;
     if (error instanceof ReceiveTimeout) this.timeouts.set(error, wait.name);
@@ -51,7 +46,7 @@ export class Reactions {
       if (wait instanceof LocalStep && wait.isApproximate && wait.next !== '')
         this.unconfirmed.add(wait);
     }
-    if (this.unanswered.size === 0) return;
+    if (this.unanswered.size === 0 && !needsDirect) return;
     // An `await` of a handle continues in the second microtask.
     this.isDirect = true;
     queueMicrotask(() => queueMicrotask(() => (this.isDirect = false)));
@@ -69,9 +64,11 @@ export class Reactions {
     if (wait instanceof Work) this.add(wait);
     if (this.unanswered.size + this.unconfirmed.size === 0) return true;
     const { run } = this;
-    const isOtherBranch = this.isDirect && BRANCH.test(String(new Error().stack));
+    // Code that continues from its `await` of another handle has not received the failure.
+    const isOtherBranch = this.isDirect && this.unanswered.size > 0;
     for (const [failed, branch] of this.unanswered) {
-      if (!branch.has(this.current) && isOtherBranch) continue;
+      // A `catch` callback may have left the error in a variable that any branch can read.
+      if (!branch.has(this.current) && isOtherBranch && !failed.isCaught) continue;
       this.unanswered.delete(failed);
       this.answers.set(failed, wait);
       if (!(failed instanceof LocalStep)) continue;

@@ -14,6 +14,8 @@ export class Run {
   readonly history: History;
   readonly names = new StepNames();
   readonly allowsWaits: boolean;
+  /** The number of rows when the run began. */
+  readonly storedRows: number;
   /** The handler can start nothing more. Steps that are running still finish. */
   isOver = false;
   /** Ends the attempt, even if the handler catches it. */
@@ -26,7 +28,8 @@ export class Run {
   ) {
     this.history = new History(keeper.state());
     this.allowsWaits = this.history.state.allowsWaits;
-    if (this.history.state.rows.length === 1 && this.history.fold.notes.has('child_starts_over')) {
+    this.storedRows = this.history.state.rows.length;
+    if (this.storedRows === 1 && this.history.fold.notes.has('child_starts_over')) {
       job.logWarning('child_starts_over', `The new child is job ${job.id}.`);
     }
   }

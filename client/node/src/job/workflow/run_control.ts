@@ -17,10 +17,12 @@ import { Call } from './call';
 import { ChildFailed } from './child_failed';
 import { judgeFailure } from './failed_run';
 import { type HandleOwner, never } from './handle';
-import { textRow } from './history';
 import type { StepKeeper } from './keeper';
-import { LocalStep, UNSTORED } from './local_step';
+import { LocalStep } from './local_step';
+import { NativeRaces } from './native_races';
 import { Outgoing } from './outgoing';
+import { PatchCheck } from './patch_check';
+import { warnIfLeftPath } from './path_check';
 import { Reactions } from './reactions';
 import { Run } from './run';
 import { StepRunner } from './step_runner';
@@ -38,6 +40,8 @@ export class RunControl implements HandleOwner {
   turnCount = 0;
   /** Returns the rows that replace the job's. Undefined: the handler has not asked to restart. */
   restart: (() => Step[]) | undefined;
+  private readonly patches: PatchCheck;
+  private readonly races: NativeRaces;
   private reactions: Reactions;
   private hasReturned = false;
   private onEnd: (() => void) | undefined;
@@ -46,10 +50,13 @@ export class RunControl implements HandleOwner {
     const turns = new Turns(
       (wait) => this.release(wait),
       () => this.idle(),
+      () => this.races.turnEnded(),
     );
     this.run = new Run(job, keeper, turns);
     this.outgoing = new Outgoing(this.run);
-    this.steps = new StepRunner(this.run, this.outgoing);
+    this.patches = new PatchCheck(this.run, this.outgoing);
+    this.races = new NativeRaces(this.run, this.outgoing.inbox);
+    this.steps = new StepRunner(this.run, this.outgoing, this.patches);
     this.reactions = new Reactions(this.run);
   }
 
@@ -66,8 +73,12 @@ export class RunControl implements HandleOwner {
       job.logWarning('branch_outside_step', `In job ${job.id}, ${what} came too late.`);
   }
 
-  /** False: the run is over, so the action must do nothing. */
+  /** False: the run is over or restarts, so the action must start nothing. */
   begin(what: string): boolean {
+    return this.mayUseHandle(what) && this.restart === undefined;
+  }
+
+  private mayUseHandle(what: string): boolean {
     const { isOver, fatal } = this.run;
     this.refuseInStep(what);
     this.warnIfSuspended(what);
@@ -79,13 +90,15 @@ export class RunControl implements HandleOwner {
 
   /** For a new step, call, map, timer or receive. False: it must have no effect. */
   admit(wait: Wait): boolean {
+    this.races.wentOn(wait, this.reactions.isDirect);
     if (!this.reactions.wentOn(wait)) this.run.abandon();
     if (this.steps.isBusy) this.run.turns.schedule();
     return !this.run.isOver;
   }
 
   awaited(wait: Wait): Promise<unknown> {
-    if (!(wait instanceof LocalStep) && !this.begin('awaiting a handle')) return never();
+    if (!(wait instanceof LocalStep) && !this.mayUseHandle('awaiting a handle')) return never();
+    this.races.awaited(wait);
     this.reactions.awaited(wait);
     return new Promise((resolve, reject) => {
       const waiter = { resolve, reject, isInStep: this.steps.isInside };
@@ -96,8 +109,13 @@ export class RunControl implements HandleOwner {
     });
   }
 
+  touched(wait: Wait): void {
+    this.races.touched(wait);
+  }
+
   cancel(wait: Wait): void {
-    if (!this.begin('handle.cancel')) return;
+    if (!this.mayUseHandle('handle.cancel')) return;
+    this.races.acted();
     this.run.requireWaits('handle.cancel');
     wait.cancel();
     this.run.turns.changed();
@@ -113,9 +131,11 @@ export class RunControl implements HandleOwner {
         throw error;
       });
     }
+    this.races.acted();
     this.hasReturned = true;
     run.isOver ||= this.reactions.unconfirmed.size > 0;
     if (await this.end()) return undefined;
+    await this.throwIfSkipped();
     const unasked = this.reactions.work.find(
       (work) => !work.isAsked && !work.isExcused && work.failure(),
     );
@@ -124,11 +144,13 @@ export class RunControl implements HandleOwner {
     // If a message has arrived meanwhile, the server has the job replayed.
     const mayReplay = this.restart !== undefined || this.outgoing.inbox.unreadCount !== undefined;
     if (mayReplay && this.outgoing.errors.size > 0) await this.save([]);
-    run.job.unreadMessages = this.outgoing.inbox.unreadCount;
-    if (this.restart !== undefined) this.suspend({ kind: 'suspend', steps: this.restart() });
-    else if (run.job.unreadMessages) {
-      const { id, unreadMessages: count } = run.job;
-      run.job.logWarning('messages_unread', `Job ${id} has left ${count} messages unread.`);
+    const unread = (run.job.unread = this.outgoing.inbox.report());
+    warnIfLeftPath(run, { hasEnded: true });
+    if (this.restart !== undefined) {
+      this.suspend({ kind: 'suspend', steps: this.restart(), ...unread });
+    } else if (unread?.unreadMessages && unread.unreadRows === undefined) {
+      const detail = `Job ${run.job.id} has left ${unread.unreadMessages} messages unread.`;
+      run.job.logWarning('messages_unread', detail);
     }
     return result;
   }
@@ -137,11 +159,14 @@ export class RunControl implements HandleOwner {
   async threw(thrown: unknown): Promise<unknown> {
     this.run.isOver = true;
     excuseRejections(this.reactions.errors);
-    if ((await this.end()) || this.suspendForChained()) return undefined;
+    this.races.acted();
+    if (await this.end()) return undefined;
+    if (verdictIn(thrown)?.kind === 'done') await this.throwIfSkipped();
+    if (await this.suspendForChained()) return undefined;
     const { error, repeated } = judgeFailure(this.run, this.reactions, thrown);
-    if (error instanceof ChildFailed && this.suspendForSiblings()) return undefined;
+    if (error instanceof ChildFailed && (await this.suspendForSiblings())) return undefined;
     await this.save(repeated);
-    this.run.job.unreadMessages = this.outgoing.inbox.unreadCount;
+    this.run.job.unread = this.outgoing.inbox.report();
     throw error;
   }
 
@@ -149,6 +174,7 @@ export class RunControl implements HandleOwner {
   dispose(): void {
     for (const wait of this.run.turns.blocked) if (!this.isWanted(wait)) this.forget(wait);
     this.reactions = new Reactions(this.run);
+    this.races.dispose();
   }
 
   /** Waits for the run's end. True: it is suspended. Throws an error that overrides the handler. */
@@ -160,11 +186,15 @@ export class RunControl implements HandleOwner {
       run.turns.schedule();
       // A failed run waits for its steps, which the next attempt would repeat, until the signal.
       if (!run.isOver || !steps.isBusy) return;
-      if (job.signal.aborted) resolve();
-      else job.signal.addEventListener('abort', () => resolve(), { once: true });
+      const giveUp = (): void => {
+        // After a cancel, the end of the lease may start a cleanup, which must follow the steps.
+        if (job.cancellation.by !== 'lease' && !steps.holdsCleanup) resolve();
+      };
+      if (job.signal.aborted) giveUp();
+      else job.signal.addEventListener('abort', giveUp, { once: true });
     });
     if (job.suspended) return true;
-    if (run.fatal !== undefined) throw run.fatal;
+    await this.throwIfFatal();
     if (steps.retried !== undefined) {
       await this.save([]);
       const { error } = steps.retried;
@@ -174,14 +204,32 @@ export class RunControl implements HandleOwner {
         ? error
         : Object.assign(new Unfinished(message, { cause: error }), { name: type });
     }
-    if (reactions.unconfirmed.size === 0) return false;
+    const [misled] = reactions.unconfirmed;
+    if (misled === undefined) return false;
     if (job.cancellation.reason !== undefined) throw job.cancellation.reason;
-    this.repeatUnconfirmed();
-    return true;
+    // Old code also misses the next name if a patch has added it.
+    if (this.patches.begins(misled.next)) await this.throwIfSkipped();
+    throw misled.burial(
+      `a replay could not fully rebuild the error of the step '${misled.name}', and the handler ` +
+        `did not go on to '${misled.next}' as before. Pass the error's class to registerErrors`,
+    );
+  }
+
+  private async throwIfFatal(): Promise<void> {
+    if (this.run.fatal === undefined) return;
+    const { note } = this.patches;
+    if (note && !this.steps.isBusy)
+      await this.steps.store({ steps: [note], children: [], cancel: [] });
+    throw this.run.fatal;
+  }
+
+  /** For a handler that has ended, before the run sends anything. */
+  private async throwIfSkipped(): Promise<void> {
+    if (this.patches.stopIfSkipped()) await this.throwIfFatal();
   }
 
   /** After `job.call(undo).catch(log); throw error`, the undo runs, and the replay throws again. */
-  private suspendForChained(): boolean {
+  private async suspendForChained(): Promise<boolean> {
     // A map that was only awaited must begin, but its further items do not delay the failure.
     const isWanted = ({ chainedAt, isAsked, shape }: Call): boolean =>
       chainedAt !== undefined || (isAsked && !shape.items.some((item) => item.isSent));
@@ -189,40 +237,22 @@ export class RunControl implements HandleOwner {
       isWanted(call) && !call.isExcused && call.unsent().length > 0;
     if (this.run.job.cancellation.reason !== undefined) return false;
     if (!this.outgoing.children.unfinished.some(isDue)) return false;
+    await this.throwIfSkipped();
     this.suspend(this.outgoing.suspension('keep'));
     return true;
   }
 
   /** Lets the other open calls end before a burial, so that one kick repeats all failures. */
-  private suspendForSiblings(): boolean {
+  private async suspendForSiblings(): Promise<boolean> {
     const { outgoing } = this;
     const calls = outgoing.children.unfinished;
     const isNeeded = (call: Call): boolean => !call.isExcused && call.open().length > 0;
     if (this.steps.isBusy || !calls.some(isNeeded)) return false;
+    await this.throwIfSkipped();
     for (const call of calls) if (!isNeeded(call)) call.lose();
     outgoing.dropLosers();
     this.suspend(outgoing.suspension('keep'));
     return true;
-  }
-
-  /** The handler did not recognize a rebuilt error. The next run gets a real one, or a value. */
-  private repeatUnconfirmed(): void {
-    const { job, history } = this.run;
-    // These rows may come from the wrong path.
-    history.pending.length = 0;
-    const steps = this.outgoing.takeRows();
-    for (const { name } of this.reactions.unconfirmed) {
-      job.logWarning(
-        'step_error_not_rebuilt',
-        `This concerns the step '${name}' of job ${job.id}.`,
-      );
-      steps.push({ kind: StepKind.RESET, name }, textRow(StepKind.NOTE, name, UNSTORED));
-    }
-    this.suspend({
-      kind: 'suspend',
-      steps,
-      wait: { openChildren: history.openChildren, wakeAtMicros: 1n },
-    });
   }
 
   /** Stores what the next attempt must know. The `repeated` ones will run again. */
@@ -253,6 +283,7 @@ export class RunControl implements HandleOwner {
       this.forget(wait);
       return;
     }
+    if (!this.races.releases(wait)) return;
     this.turnCount += 1;
     const isWatched = this.turnCount <= WATCHED_TURNS;
     if (isWatched) markResumed(this.run.job);
@@ -265,7 +296,7 @@ export class RunControl implements HandleOwner {
       this.reject(wait, error);
     }
     if (isWatched) markResumed();
-    if (!this.run.isOver) this.reactions.released(wait);
+    if (!this.run.isOver) this.reactions.released(wait, this.races.hasReceives);
   }
 
   private reject(wait: Wait, error: unknown): void {
@@ -283,15 +314,22 @@ export class RunControl implements HandleOwner {
     if (this.hasReturned && !run.isOver) outgoing.dropLosers();
     if (this.steps.isBusy) return this.steps.advance();
     this.steps.stopPolling();
-    if (!run.isOver && run.fatal === undefined && this.mustWait()) {
+    if (
+      !run.isOver &&
+      run.fatal === undefined &&
+      this.mustWait() &&
+      !this.patches.stopIfSkipped([])
+    ) {
       try {
+        warnIfLeftPath(run, { hasEnded: false });
         this.suspend(outgoing.suspension(this.restart ? 'cancel' : 'keep'));
       } catch (error) {
         run.fail(error as Error);
       }
     }
     if (run.fatal !== undefined) {
-      for (const wait of blocked) this.reject(wait, run.fatal);
+      // After a skip, the handler's `catch` blocks must not run.
+      if (!this.patches.hasStopped) for (const wait of blocked) this.reject(wait, run.fatal);
       blocked.clear();
     }
     run.isOver ||= this.hasReturned;
@@ -311,6 +349,9 @@ export class RunControl implements HandleOwner {
     job.suspension = suspension;
     if (job.enqueuedTo !== undefined && this.restart === undefined) {
       job.logWarning('enqueue_outside_step', `Job ${job.id} enqueues to '${job.enqueuedTo}'.`);
+    }
+    if (job.sentMessage !== undefined && this.restart === undefined) {
+      job.logWarning('send_outside_step', `Job ${job.id} sends '${job.sentMessage}'.`);
     }
     keeper.marked?.(suspension);
     excuseRejections(this.reactions.errors);

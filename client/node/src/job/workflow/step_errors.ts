@@ -14,8 +14,7 @@ import {
   withVerdict,
 } from '../../model/verdicts';
 import { cut } from '../attempt_notes';
-
-type Scalar = string | number | boolean | null;
+import { type Missing, type Scalar, isWatchable, keptFrom, watchMissing } from './missing_fields';
 
 /** @internal */
 export interface StoredError {
@@ -25,6 +24,12 @@ export interface StoredError {
   fields: Record<string, Scalar>;
   /** Nothing but the stack was dropped. */
   whole?: boolean;
+  /** Some fields were left out. */
+  partial?: boolean;
+  /** Those fields. Rows of 0.4.0 lack it. */
+  missing?: Missing;
+  /** It differs only in `missing`, and a replay notices every use of those fields. */
+  watched?: boolean;
   verdict?: Verdict;
   /** The name that the handler went on to, or empty. */
   next?: string;
@@ -65,8 +70,11 @@ for (const { name, prototype } of [
  * loads. Classes match by name, so keep their names if you minify. Built-in errors need no call.
  *
  * The constructor does not run. A rebuilt error has its message, its name, and up to 32 own
- * properties that are numbers, booleans, null or short strings. It has no `cause`, no private
- * fields, and no properties with names such as `response` or `token`.
+ * properties that are numbers, booleans, null or short strings. It also keeps `response.status` and
+ * `response.statusCode`, but no private fields, and no properties with names such as `token`.
+ *
+ * A replay that reads a property that was left out, such as `response.data`, buries the job. So
+ * does one that lacks the class and takes another path. Logging the error is safe.
  */
 export function registerErrors(...classes: (abstract new (...values: never[]) => unknown)[]): void {
   for (const one of classes) {
@@ -110,14 +118,25 @@ function describeObject(error: object): StoredError {
   const message = typeof values.message === 'string' ? cut(values.message, MESSAGE_BYTES_MAX) : '';
   // No code can copy private fields.
   const hidesFields = String(error.constructor).includes('this.#');
-  const whole =
-    isError(error) && !hidesFields && kept.length === names.length && message === error.message;
+  const left = names.filter((name) => !kept.includes(name));
+  const listed = left.filter(isScalar).slice(0, FIELDS_MAX);
+  const missing = Object.fromEntries(listed.map((name) => [name, keptFrom(name, values[name])]));
+  const isExact =
+    isError(error) &&
+    !hidesFields &&
+    message === error.message &&
+    registered.get(type) === prototype;
   const verdict = verdictIn(error);
   return {
     type,
     message,
     fields,
-    whole: whole && registered.get(type) === prototype,
+    whole: isExact && left.length === 0,
+    ...(left.length > 0 && {
+      partial: true,
+      missing,
+      watched: isExact && listed.length === left.length && left.every(isWatchable),
+    }),
     verdict: verdict && Object.assign({ ...verdict }, { error: undefined }),
   };
 }
@@ -155,11 +174,21 @@ export function isRegistered({ type }: StoredError): boolean {
   return type === '' || registered.has(type);
 }
 
-/** @internal */
-export function rebuild({ type, message, fields, verdict }: StoredError): unknown {
-  if (type === '') return fields.value;
+/**
+ * `onMissed` gets the path of each left-out field that is read.
+ * @internal
+ */
+export function rebuild(stored: StoredError, onMissed: (field: string) => void): unknown {
+  if (stored.type === '') return stored.fields.value;
+  const error = rebuildObject(stored);
+  if (stored.missing !== undefined) watchMissing(error, stored.missing, onMissed);
+  return error;
+}
+
+function rebuildObject({ type, message, fields, verdict }: StoredError): object {
   if (type === 'Object') return { ...(message && { message }), ...fields };
-  if (type === 'DOMException') return Reflect.construct(DOMException, [message, fields.name]);
+  if (type === 'DOMException')
+    return Reflect.construct(DOMException, [message, fields.name]) as object;
   const prototype = registered.get(type) ?? seen.get(type) ?? StepFailed.prototype;
   const error = Object.setPrototypeOf(new Error(message), prototype) as Error;
   // An assignment would run setters, including that of `__proto__`.

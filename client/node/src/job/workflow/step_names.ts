@@ -12,6 +12,12 @@ export function toStepName(value: unknown, what: string): string {
   throw new TypeError(`${what}: ${show(name)} is empty or has a control character`);
 }
 
+/** The command that makes a job forget a failure or a patch. */
+export function kickCommand(jobId: number, name: string): string {
+  const word = /^[\w.:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+  return `holdfast jobs kick ${jobId} --step ${word}`;
+}
+
 /** By name and counter. Each replay would otherwise build and hash all these strings again. */
 const numberedNames = new Map<string, string[]>();
 const NUMBERED_MAX = 50_000;
@@ -33,6 +39,11 @@ export class StepNames {
 
   has(name: string): boolean {
     return this.used.has(name);
+  }
+
+  /** In the order of their first use. */
+  all(): Iterable<string> {
+    return this.used.keys();
   }
 
   /** Undoes `claim(wanted)`, which has returned `name`. */

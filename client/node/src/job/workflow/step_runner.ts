@@ -14,6 +14,7 @@ import { toReport } from '../failures';
 import { type Change, isEmpty } from './keeper';
 import type { LocalStep } from './local_step';
 import type { Outgoing } from './outgoing';
+import type { PatchCheck } from './patch_check';
 import type { Run } from './run';
 import type { Thrown } from './wait';
 import { clearTimeout, setTimeout } from '../../model/real_time';
@@ -43,7 +44,7 @@ export class StepRunner {
    * The error of a step that the job's signal has cut short. The handler must not go on from it.
    */
   interrupted: Thrown | undefined;
-  private readonly starting: (() => void)[] = [];
+  private readonly starting: { step: LocalStep; resume: () => void }[] = [];
   /** Includes those that are starting. */
   private running = 0;
   private readonly ended: Ended[] = [];
@@ -54,6 +55,7 @@ export class StepRunner {
   constructor(
     private readonly run: Run,
     private readonly outgoing: Outgoing,
+    private readonly patches: PatchCheck,
   ) {}
 
   get isInside(): boolean {
@@ -64,6 +66,11 @@ export class StepRunner {
     return this.isExchanging || this.running + this.ended.length > 0;
   }
 
+  /** Whether the job's cleanup would overtake a step if the lease ended now. */
+  get holdsCleanup(): boolean {
+    return this.running > 0 && this.run.history.fold.hasCleanup;
+  }
+
   /** Never rejects. */
   async start(step: LocalStep, work: () => unknown, attempts: number): Promise<void> {
     const { run } = this;
@@ -71,12 +78,13 @@ export class StepRunner {
     run.job.isReplaying = false;
     run.turns.schedule();
     try {
-      if (run.allowsWaits && (this.isExchanging || this.outgoing.hasNews)) {
-        await new Promise<void>((resolve) => this.starting.push(resolve));
+      // Another branch may still reach a patch, so a doubtful step waits until all are blocked.
+      if (run.allowsWaits && (this.isExchanging || this.outgoing.hasNews || this.patches.isOpen)) {
+        await new Promise<void>((resume) => this.starting.push({ step, resume }));
       }
       const obstacle = run.fatal ?? run.job.cancellation.reason;
       if (obstacle !== undefined) throw obstacle;
-      const result = encodeResult(await this.inside(work), run.job.encoder.codec);
+      const result = encodeResult(await this.inside(work), run.job.encoder.codec, 'items');
       if (result.format === ResultFormat.LOST) {
         const why = `the value of the step '${step.name}' cannot be stored: ${String(result.value)}`;
         throw run.fail(new Bury(why));
@@ -140,6 +148,8 @@ export class StepRunner {
     const { run, outgoing } = this;
     const [starting, ended] = [this.starting.splice(0), this.nextBatch()];
     const values = ended.flatMap(({ row }) => row ?? []);
+    if (starting.length > 0 || (this.running > 0 && !run.isOver && outgoing.hasWork))
+      this.patches.stopIfSkipped(starting.map(({ step }) => step));
     try {
       let change: Change = { steps: [], children: [], cancel: [] };
       if (run.fatal === undefined && (!run.isOver || starting.length > 0)) {
@@ -159,7 +169,7 @@ export class StepRunner {
       const fatal = run.fail(error as Error);
       for (const { step } of ended) step.interrupt(fatal);
     }
-    for (const resume of starting) resume();
+    for (const { resume } of starting) resume();
   }
 
   /** Values, and then errors. A value that ended after an error must get a later position. */
@@ -179,7 +189,8 @@ export class StepRunner {
     const mayRetry = tries < attempts && (verdictIn(error)?.kind ?? 'fail') === 'fail';
     if (run.fatal !== undefined || run.job.cancellation.reason !== undefined) {
       this.interrupted ??= { error };
-      step.interrupt(error);
+      if (this.patches.hasStopped) step.hide(error);
+      else step.interrupt(error);
     } else if (this.retried !== undefined && this.retried.error === error) {
       // It has awaited the step that will be retried.
       step.hide(error);

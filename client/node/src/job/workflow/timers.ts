@@ -48,7 +48,7 @@ export class Timer extends Wait {
 
 export class Timers {
   readonly open = new Set<Timer>();
-  private readonly unstored = new Set<Timer>();
+  readonly unstored = new Set<Timer>();
 
   constructor(readonly run: Run) {}
 

@@ -23,10 +23,11 @@ export class Turns {
   private isStale = false;
   private isScheduled = false;
 
-  /** `onIdle`: no awaited result is left. */
+  /** `onIdle`: no awaited result is left. `onTurnEnd`: the handler has run as far as it can. */
   constructor(
     private readonly release: (wait: Wait) => void,
     private readonly onIdle: () => void,
+    private readonly onTurnEnd: () => void,
   ) {}
 
   /** REQUIRES: it is not here already. */
@@ -52,11 +53,12 @@ export class Turns {
   private readonly afterMicrotasks = (): void => nextTick(this.takeTurn);
 
   private readonly takeTurn = (): void => {
+    this.onTurnEnd();
     this.isScheduled = false;
     if (this.isStale) {
       const waits = [...this.ready.splice(0).map(({ wait }) => wait), ...this.blocked];
       this.blocked.clear();
-      for (const wait of waits) this.place(wait);
+      for (const wait of waits) if (wait.waiters !== undefined) this.place(wait);
       this.isStale = false;
     }
     if (!this.isSorted) this.ready.sort(inOrder);

@@ -39,6 +39,12 @@ export abstract class Wait {
   isExcused = false;
   /** The latest serial when the handler first chained a callback to it, instead of awaiting it. */
   chainedAt: number | undefined;
+  /** The handler has passed a callback to its `catch`. */
+  isCaught = false;
+  /** The promises that `then` and `finally` have derived from it, and that are still pending. */
+  openChains = 0;
+  /** One of those has resolved with a value. */
+  hasChainedValue = false;
 
   constructor(readonly name: string) {}
 

@@ -179,6 +179,7 @@ export class Child {
 
   /** Ends as the handler does. Rejects with Unfinished if the process ends first. */
   async run(job: Job): Promise<unknown> {
+    job.runsInChild = true;
     const { signal, origin, endedBatch, needsResult, path, isReplaying } = job;
     this.job = job;
     this.jobs += 1;
@@ -246,7 +247,7 @@ export class Child {
     else if (message?.holdfast === 'followUps') this.followUps = message;
     else if (message?.holdfast === 'suspended') this.suspension = message.suspension;
     else if (message?.holdfast === 'keeper') void this.serve(message);
-    else if (message?.holdfast === 'unread' && this.job) this.job.unreadMessages = message.messages;
+    else if (message?.holdfast === 'unread' && this.job) this.job.unread = message.unread;
     else if (message?.holdfast === 'warning') this.warn?.(...message.warning);
     else if (message?.holdfast === 'report') this.job?.note(message.relayed);
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);

@@ -16,7 +16,7 @@ import { watchStart } from '../../job/handler_start';
 import { Job } from '../../job/job';
 import { Relay } from '../../job/progress';
 import { receiveResponse, remoteKeeper } from './remote_keeper';
-import { encodeResult, unencodable } from '../../model/results';
+import { encodeReturned, unencodable } from '../../model/results';
 import { verdictIn } from '../../model/verdicts';
 import type { Warn } from '../../model/warning_log';
 
@@ -52,7 +52,7 @@ function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec 
 function encode({ needsResult, encoder, parentId }: Job, result: unknown): WorkResult | undefined {
   if (!needsResult) return undefined;
   if (encoder.codec.encode !== serializeExactly) {
-    return encodeResult(result, encoder.codec, parentId !== undefined);
+    return encodeReturned(result, encoder.codec, parentId);
   }
   try {
     serializeExactly(result);
@@ -66,8 +66,8 @@ function encode({ needsResult, encoder, parentId }: Job, result: unknown): WorkR
 async function run(handler: Handler, job: Job): Promise<FromChild> {
   const end = (): void => {
     job.ended = true;
-    const { followUps, encoder, notes, unreadMessages } = job;
-    if (unreadMessages !== undefined) send({ holdfast: 'unread', messages: unreadMessages });
+    const { followUps, encoder, notes, unread } = job;
+    if (unread !== undefined) send({ holdfast: 'unread', unread });
     // The Relay may still hold back the last progress, which a failure record shows with the log.
     if (notes?.progress && notes.log !== undefined) {
       send({ holdfast: 'report', relayed: { progress: notes.progress } });

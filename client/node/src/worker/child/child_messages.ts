@@ -11,6 +11,7 @@ import {
   Skip,
   Snooze,
   type Suspension,
+  type Unread,
   Unfinished,
   type Verdict,
   asBurial,
@@ -87,7 +88,7 @@ export type FromChild =
       serialized: boolean;
     }
   | KeeperRequest
-  | { holdfast: 'unread'; messages: number }
+  | { holdfast: 'unread'; unread: Unread }
   | { holdfast: 'suspended'; suspension: Suspension }
   | { holdfast: 'warning'; warning: Parameters<Warn> }
   | { holdfast: 'report'; relayed: Relayed }

@@ -1,0 +1,105 @@
+// Stops a run that skips a patch which its job has entered. Such a worker has old code, so the job
+// goes back for another one. See "Check the path" in docs/reference/workflows.md.
+
+import { type Step, StepKind } from '../../generated/holdfast/v1/job';
+import { Bury, Snooze } from '../../model/verdicts';
+import { Call } from './call';
+import { PATCHED, PATCH_SKIPPED, type Patch, RECEIVE_COUNT, textOf } from './fold';
+import { textRow } from './history';
+import { Receive } from './inbox';
+import type { Outgoing } from './outgoing';
+import type { Run } from './run';
+import { kickCommand } from './step_names';
+import type { Wait } from './wait';
+
+const DELAY_MS_MIN = 1_000;
+const DELAY_MS_MAX = 60_000;
+const SERIES_MS_MAX = 3_600_000;
+
+export class PatchCheck {
+  hasStopped = false;
+  /** The only row that a stopped run stores. Undefined: it buries the job, or has not stopped. */
+  note: Step | undefined;
+  /** The stored patches that the run had not reached at the last look. */
+  private unreached: [string, Patch][];
+
+  constructor(
+    private readonly run: Run,
+    private readonly outgoing: Outgoing,
+  ) {
+    this.unreached = [...run.history.fold.patches].filter(([, { follower }]) => follower);
+  }
+
+  /** Whether the run has yet to reach a patch or its follower. */
+  get isOpen(): boolean {
+    if (this.unreached.length === 0) return false;
+    this.unreached = this.unreached.filter(
+      ([name, { follower }]) => !this.run.names.has(name) && !this.hasReached(follower as Step),
+    );
+    return this.unreached.length > 0;
+  }
+
+  /** Whether an unreached patch begins with this step. */
+  begins(name: string): boolean {
+    return this.isOpen && this.unreached.some(([, { follower }]) => follower?.name === name);
+  }
+
+  /**
+   * For a handler that is blocked, with the steps that it is `starting`. Undefined: it has ended.
+   * True: the run has a fatal error now.
+   */
+  stopIfSkipped(starting?: readonly Wait[]): boolean {
+    const { run } = this;
+    if (run.fatal !== undefined || !this.isOpen) return false;
+    const newest = starting ? this.newestRow(starting) : Infinity;
+    const [name] = this.unreached.find(([, { at }]) => at < newest) ?? [];
+    if (name === undefined) return false;
+    this.hasStopped = true;
+    run.job.logWarning('patch_skipped', `Job ${run.job.id} has entered '${name}'.`);
+    run.fail(this.giveBack(name));
+    run.abandon();
+    return true;
+  }
+
+  private hasReached(follower: Step): boolean {
+    const { inbox } = this.outgoing;
+    if (follower.kind !== StepKind.NOTE) return this.run.names.has(follower.name ?? '');
+    if (follower.name === RECEIVE_COUNT) return inbox.receiveCount >= Number(textOf(follower));
+    return textOf(follower)
+      .split('\n')
+      .every((name) => inbox.asked.has(name));
+  }
+
+  /** The latest first row of all that the run starts or awaits. A kick repeats earlier things. */
+  private newestRow(starting: readonly Wait[]): number {
+    const { children, timers } = this.outgoing;
+    const unsent = children.unfinished.filter((call) => call.unsent().length > 0);
+    const waits = [...starting, ...unsent, ...timers.unstored, ...this.outgoing.awaited()];
+    if (waits.length === 0) waits.push(...children.unfinished);
+    const rows = waits.map((wait) => this.firstRow(wait) ?? Infinity);
+    return rows.length === 0 ? Infinity : rows.reduce((a, b) => Math.max(a, b));
+  }
+
+  private firstRow(wait: Wait): number | undefined {
+    const { awaited, firstRows } = this.run.history.fold;
+    if (wait instanceof Receive) return awaited.get(wait.message);
+    return firstRows.get((wait instanceof Call && wait.shape.items[0]?.step) || wait.name);
+  }
+
+  private giveBack(name: string): Error {
+    const { job, history } = this.run;
+    const { rows, nowMicros } = history.state;
+    const [attempt, row] = history.fold.notes.get(PATCH_SKIPPED)?.split(' ').map(Number) ?? [];
+    const first = attempt === job.attempt - 1 && row !== undefined ? row : rows.length;
+    const ageMs = Number(nowMicros - (rows[first]?.logMicros ?? nowMicros)) / 1_000;
+    if (ageMs >= SERIES_MS_MAX) {
+      return new Bury(
+        `the job has entered the patch '${name.slice(PATCHED.length)}', but for an hour only ` +
+          'workers without it have got the job. Deploy the patch and kick the job, or let this ' +
+          `code continue with: ${kickCommand(job.id, name)}`,
+      );
+    }
+    this.note = textRow(StepKind.NOTE, PATCH_SKIPPED, `${job.attempt} ${first}`);
+    return new Snooze(Math.min(Math.max(ageMs, DELAY_MS_MIN), DELAY_MS_MAX));
+  }
+}

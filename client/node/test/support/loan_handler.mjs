@@ -1,0 +1,3 @@
+// Reaches the patch of the loans in doubt_test.mjs, in a child process.
+
+export default (job) => (job.patched('check') ? 'paid' : 'unchecked');
