@@ -22,11 +22,13 @@ func (a *attempt) loadSteps(ctx context.Context) error {
 	}
 	a.flow.mu.Lock()
 	a.flow.rows.load(rows, a.lease.job.LogMicros)
-	a.flow.patches = guardPatches(a.lease.job, rows, &a.flow.rows)
 	restart := a.flow.rows.restart
-	a.flow.mu.Unlock()
 	if restart != nil {
 		a.job.round = fmt.Sprint("@", restart.Restarts)
+	}
+	a.flow.patches = guardPatches(a.lease.job, rows, &a.flow.rows, a.job.round)
+	a.flow.mu.Unlock()
+	if restart != nil {
 		a.job.Body, err = bodyOf(a.w.client.codec, restart.Result)
 	}
 	return err

@@ -18,6 +18,9 @@ const (
 	patchPrefix = "patched:"
 	skippedNote = "patch_skipped" // Its text is the attempt, and the row that began the series.
 
+	earlierNote     = "before_patch" // It has names that began before a patch, but had no row.
+	earlierNamesMax = 100
+
 	skipDelayMin = time.Second
 	skipDelayMax = time.Minute
 	skipsLastMax = time.Hour
@@ -33,28 +36,24 @@ type patchGuard struct {
 
 // An enteredPatch was true in an earlier run.
 type enteredPatch struct {
-	name     string
-	row      int      // Counted from 1, as storedStep.first is.
-	follower *pb.Step // It is enough to reach this, so that the call of Patched can be removed.
+	name      string
+	row       int        // Counted from 1, as storedStep.first is.
+	followers []*pb.Step // It is enough to reach these, so that the call of Patched can be removed.
 }
 
 // guardPatches takes the rows of earlier attempts, both as a list and folded.
-func guardPatches(job *pb.Job, rows []*pb.Step, folded *stepRows) patchGuard {
+func guardPatches(job *pb.Job, rows []*pb.Step, folded *stepRows, round string) patchGuard {
 	guard := patchGuard{firstSkip: len(rows)}
-	var follower, note *pb.Step
-	for i, row := range slices.Backward(rows) {
-		switch {
-		case isPatch(row):
-			if follower != nil && folded.steps[row.Name].end == row && textOf(row) == "true" {
-				guard.unreached = append(guard.unreached, enteredPatch{row.Name, i + 1, follower})
-			}
-		case canFollowPatch(row):
-			follower = row
-		case note == nil && row.Kind == pb.StepKind_STEP_KIND_NOTE && row.Name == skippedNote:
+	var note *pb.Step
+	for i, row := range rows {
+		if isPatch(row) && folded.steps[row.Name].end == row && textOf(row) == "true" {
+			patch := enteredPatch{row.Name, i + 1, followersIn(rows[i+1:], round)}
+			guard.unreached = append(guard.unreached, patch)
+		} else if row.Kind == pb.StepKind_STEP_KIND_NOTE && row.Name == skippedNote {
 			note = row
 		}
 	}
-	if slices.Reverse(guard.unreached); note != nil {
+	if note != nil {
 		var attempt, first uint64
 		_, err := fmt.Sscan(textOf(note), &attempt, &first)
 		if err == nil && attempt+1 == uint64(job.Attempts) && first < uint64(len(rows)) {
@@ -69,16 +68,59 @@ func isPatch(row *pb.Step) bool {
 	return row.Kind == pb.StepKind_STEP_KIND_CHOICE && strings.HasPrefix(row.Name, patchPrefix)
 }
 
-func canFollowPatch(row *pb.Step) bool {
-	switch row.Kind {
-	case pb.StepKind_STEP_KIND_VALUE, pb.StepKind_STEP_KIND_ERROR, pb.StepKind_STEP_KIND_ATTEMPT,
-		pb.StepKind_STEP_KIND_CALL, pb.StepKind_STEP_KIND_SLEEP, pb.StepKind_STEP_KIND_TIMER,
-		pb.StepKind_STEP_KIND_CHOICE:
-		return true
-	case pb.StepKind_STEP_KIND_NOTE:
-		return row.Name == receiveCountNote || row.Name == receivesNote && textOf(row) != ""
+// followersIn takes the rows after a patch, and returns its follower and the notes about receives
+// before that. Such a note is not enough, because its receive may have begun before the patch.
+func followersIn(rows []*pb.Step, round string) (followers []*pb.Step) {
+	var earlier []string
+	for _, row := range rows {
+		switch name := row.Name; row.Kind {
+		case pb.StepKind_STEP_KIND_VALUE, pb.StepKind_STEP_KIND_ERROR, pb.StepKind_STEP_KIND_ATTEMPT,
+			pb.StepKind_STEP_KIND_CALL, pb.StepKind_STEP_KIND_SLEEP, pb.StepKind_STEP_KIND_TIMER,
+			pb.StepKind_STEP_KIND_CHOICE:
+			if !isPatch(row) && !slices.Contains(earlier, stemOf(name, round)) {
+				return append(followers, row)
+			}
+		case pb.StepKind_STEP_KIND_NOTE:
+			if name == earlierNote {
+				earlier = append(earlier, strings.Split(textOf(row), "\n")...)
+			} else if name == receiveCountNote || name == receivesNote && textOf(row) != "" {
+				followers = append(followers, row)
+			}
+		}
 	}
-	return false
+	return followers
+}
+
+// stemOf returns the handler's name for a row, up to its first bracket.
+func stemOf(name, round string) string {
+	name, _, _ = strings.Cut(name, "[")
+	return strings.TrimSuffix(strings.TrimSuffix(name, timeoutSuffix), round)
+}
+
+// noteEarlierNames follows a new true patch. It lists what will get its row after the patch,
+// although code without the patch reaches it too.
+func (w *workflow) noteEarlierNames() {
+	rowless := map[string]bool{}
+	for _, e := range w.events {
+		switch e := e.(type) {
+		case *calling: // The children of a map have their own names.
+			_, unsent := e.unfinished()
+			rowless[e.name] = unsent == 0
+		case *receiving:
+			rowless[e.name] = true
+		}
+	}
+	var names []string
+	for _, name := range slices.Backward(w.names) {
+		hasRow := w.rows.steps[name].hasBegun() || w.rows.steps[name+w.job.round].hasBegun()
+		line := stemOf(name, w.job.round)
+		if !hasRow && !rowless[name] && len(names) < earlierNamesMax && !slices.Contains(names, line) {
+			names = append(names, line)
+		}
+	}
+	if slices.Reverse(names); len(names) > 0 {
+		w.rows.pend(textRow(pb.StepKind_STEP_KIND_NOTE, earlierNote, strings.Join(names, "\n")))
+	}
 }
 
 func (g *patchGuard) reach(name string) {
@@ -102,7 +144,8 @@ func (w *workflow) hasReached(follower *pb.Step) bool {
 // all that the run is about to do has a row before the given one, as after a kick.
 func (w *workflow) skippedPatch(isOld func(row int) bool) string {
 	g := &w.patches
-	for len(g.unreached) > 0 && w.hasReached(g.unreached[0].follower) {
+	isAhead := func(row *pb.Step) bool { return !w.hasReached(row) }
+	for len(g.unreached) > 0 && !slices.ContainsFunc(g.unreached[0].followers, isAhead) {
 		g.unreached = g.unreached[1:]
 	}
 	// What precedes the first of these patches also precedes the others.

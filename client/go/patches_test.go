@@ -112,6 +112,30 @@ func TestRemovingOnlyTheCallOfPatchedIsSafe(t *testing.T) {
 	equal(t, log.count("warning"), 0)
 }
 
+func TestWhatBeganBeforeAPatchIsNotItsFollower(t *testing.T) {
+	d := startDeployment(t)
+	on(d.flows, "child", func(context.Context, *intJob) (int, error) { return 0, nil })
+	rest := d.withPatch
+	d.code = func(ctx context.Context, job *intJob) error {
+		if job.Data == 0 { // After a restart, the rows of calls have a suffix.
+			return holdfast.Restart(ctx, job, 1)
+		}
+		holdfast.Timer(ctx, job, day)
+		holdfast.Map[int](ctx, job, "child", []int{1, 2})
+		holdfast.Call[int](ctx, job, "child", 3, holdfast.Timeout(day))
+		holdfast.Receive[int](ctx, job, "other", holdfast.Timeout(day))
+		return rest(ctx, job)
+	}
+	log, id := d.logged(), d.root(0)
+	d.drainNow()
+	must(d.hf.Send(d.ctx, holdfast.Message{JobID: id, Name: "go", Data: 1}))
+	rest = d.withoutPatch
+	d.drainNow()
+	equal(t, []int{d.runs["pay"], log.count("patch_skipped")}, []int{0, 1})
+	rest = d.checks
+	equal(t, d.drain(), drained{Done: 1})
+}
+
 func TestStepWaitsForAGoroutineOnItsWayToThePatch(t *testing.T) {
 	d := startDeployment(t)
 	d.entered()

@@ -58,9 +58,12 @@ func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 		return false, err
 	}
 	if w.patches.reach(name); w.rows.steps[name].end == nil {
-		row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(!w.hasLaterSteps()))
+		isEntered := !w.hasLaterSteps()
+		row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(isEntered))
 		row.Result.Format = pb.ResultFormat_RESULT_FORMAT_JSON
-		w.rows.pend(row)
+		if w.rows.pend(row); isEntered {
+			w.noteEarlierNames()
+		}
 	}
 	return textOf(w.rows.steps[name].end) == "true", nil
 }
