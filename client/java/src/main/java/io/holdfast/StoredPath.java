@@ -28,14 +28,19 @@ final class StoredPath {
   /** Begins the name of a patch's CHOICE row. */
   static final String PATCH = "patched:";
   private static final String SKIPPED = "patch_skipped";
+  private static final String EARLIER = "before_patch";
+  private static final int EARLIER_NAMES_MAX = 100;
   private static final Pattern SERIES = Pattern.compile("([0-9]{1,9}) ([0-9]{1,9})");
   private static final int NEW = Integer.MAX_VALUE; // The index of a name without a row.
   private static final Duration WAIT_FOR_BRANCHES = Duration.ofSeconds(1);
   private static final Duration DELAY_MIN = Duration.ofSeconds(1);
   private static final Duration DELAY_MAX = Duration.ofMinutes(1);
   private static final Duration SERIES_MAX = Duration.ofHours(1);
+  private static final Set<StepKind> NAMING = Set.of(StepKind.STEP_KIND_VALUE,
+      StepKind.STEP_KIND_ERROR, StepKind.STEP_KIND_ATTEMPT, StepKind.STEP_KIND_CALL,
+      StepKind.STEP_KIND_TIMER, StepKind.STEP_KIND_SLEEP, StepKind.STEP_KIND_CHOICE);
 
-  private record Patch(String name, Position at, Step follower) {}
+  private record Patch(String name, Position at, List<Step> followers) {}
 
   private final Workflow workflow;
   private final StepRows rows;
@@ -55,20 +60,17 @@ final class StoredPath {
 
   void load(List<Step> all) {
     stored = all;
-    var entered = new LinkedHashMap<String, Position>(); // They have no follower yet.
     for (int i = 0; i < all.size(); i++) {
       Step row = all.get(i);
       String name = row.getName();
       if (row.getKind() == StepKind.STEP_KIND_CHOICE && name.startsWith(PATCH)) {
         if (Boolean.parseBoolean(StepRows.text(row))) {
-          entered.put(name, new Position(row.getLogMicros(), i));
+          unreached.put(name, new Patch(name, new Position(row.getLogMicros(), i),
+              followersIn(all.subList(i + 1, all.size()))));
         }
       } else if (row.getKind() == StepKind.STEP_KIND_RESET) {
-        entered.remove(name);
         unreached.remove(name);
       } else if (index(row, i)) {
-        entered.forEach((patch, at) -> unreached.put(patch, new Patch(patch, at, row)));
-        entered.clear();
         lastSkip = "";
       }
     }
@@ -77,6 +79,23 @@ final class StoredPath {
   /** The handler has called patched. */
   void reach(String patch) {
     unreached.remove(patch);
+  }
+
+  /** After a new true patch, lists what will get its row later, although old code has it too. */
+  void noteEarlierNames() {
+    var rowless = new HashSet<String>();
+    for (Awaitable event : workflow.events) {
+      if (event instanceof Receiving || rowNames(event).allMatch(this::hasRow)) {
+        rowless.add(event.name); // The children of a map have their own names.
+      }
+    }
+    List<String> names = workflow.names.all().stream()
+        .filter(name -> !rowless.contains(name) && !hasRow(name) && !hasRow(name + rows.round()))
+        .map(this::stemOf).distinct().toList();
+    if (!names.isEmpty()) {
+      int dropped = Math.max(names.size() - EARLIER_NAMES_MAX, 0);
+      rows.note(EARLIER, String.join("\n", names.subList(dropped, names.size())));
+    }
   }
 
   /** A future is complete from the start, so its callbacks run before the handler goes on. */
@@ -130,31 +149,60 @@ final class StoredPath {
     return hasSkipped;
   }
 
-  /** Returns whether the row can be a patch's follower. */
+  /** Returns whether the row shows that the job has gone on. */
   private boolean index(Step row, int index) {
     String name = row.getName();
-    switch (row.getKind()) {
-      case STEP_KIND_VALUE, STEP_KIND_ERROR, STEP_KIND_ATTEMPT, STEP_KIND_CALL, STEP_KIND_TIMER,
-          STEP_KIND_SLEEP, STEP_KIND_CHOICE -> {
-        firstRows.putIfAbsent(name, index);
-        return true;
-      }
-      case STEP_KIND_NOTE -> {
-        String text = StepRows.text(row);
-        if (text.equals(StepRows.UNSTORED)) {
-          firstRows.putIfAbsent(name, index);
-        } else if (name.equals(SKIPPED)) {
-          lastSkip = text;
-        } else if (name.equals(StepRows.RECEIVES)) {
-          text.lines().forEach(message -> firstWaits.putIfAbsent(message, index));
-          return !text.isEmpty();
-        }
-        return name.equals(StepRows.RECEIVE_COUNT) && text.matches("[0-9]{1,9}");
-      }
-      default -> {
-        return false;
+    String text = noteIn(row);
+    if (NAMING.contains(row.getKind()) || text.equals(StepRows.UNSTORED)) {
+      firstRows.putIfAbsent(name, index);
+    } else if (name.equals(SKIPPED) && !text.isEmpty()) {
+      lastSkip = text;
+    } else if (name.equals(StepRows.RECEIVES)) {
+      text.lines().forEach(message -> firstWaits.putIfAbsent(message, index));
+    }
+    return NAMING.contains(row.getKind()) || isAboutReceives(row);
+  }
+
+  /**
+   * Takes the rows after a patch, and returns its follower and the notes about receives before
+   * that. Such a note is not enough, because its receive may have begun before the patch.
+   */
+  private List<Step> followersIn(List<Step> later) {
+    var followers = new ArrayList<Step>();
+    var earlier = new HashSet<String>();
+    for (Step row : later) {
+      if (isAboutReceives(row)) {
+        followers.add(row);
+      } else if (!NAMING.contains(row.getKind())) {
+        earlier.addAll(row.getName().equals(EARLIER) ? noteIn(row).lines().toList() : List.of());
+      } else if (!row.getName().startsWith(PATCH) && !earlier.contains(stemOf(row.getName()))) {
+        followers.add(row);
+        break;
       }
     }
+    return followers;
+  }
+
+  private static boolean isAboutReceives(Step row) {
+    return row.getName().equals(StepRows.RECEIVES) && !noteIn(row).isEmpty()
+        || row.getName().equals(StepRows.RECEIVE_COUNT) && noteIn(row).matches("[0-9]{1,9}");
+  }
+
+  private static String noteIn(Step row) {
+    return row.getKind() == StepKind.STEP_KIND_NOTE ? StepRows.text(row) : "";
+  }
+
+  /** Returns the handler's name for a row, up to its first bracket. */
+  private String stemOf(String name) {
+    return without(without(name.split("\\[", 2)[0], StepRows.TIMEOUT), rows.round());
+  }
+
+  private static String without(String name, String suffix) {
+    return name.endsWith(suffix) ? name.substring(0, name.length() - suffix.length()) : name;
+  }
+
+  private boolean hasRow(String name) {
+    return rows.get(name).hasBegun();
   }
 
   private Patch skippedBy(String step) {
@@ -182,7 +230,7 @@ final class StoredPath {
 
   /** Returns the first patch above which this row lies, unless the run has reached it. */
   private Patch skippedAt(int index) {
-    unreached.values().removeIf(patch -> hasReached(patch.follower));
+    unreached.values().removeIf(patch -> patch.followers.stream().allMatch(this::hasReached));
     return unreached.values().stream()
         .filter(patch -> patch.at.index() < index).findFirst().orElse(null);
   }
@@ -197,9 +245,7 @@ final class StoredPath {
   }
 
   private boolean isUsed(String name) {
-    String round = rows.round();
-    return workflow.names.contains(name) || !round.isEmpty() && name.endsWith(round)
-        && workflow.names.contains(name.substring(0, name.length() - round.length()));
+    return workflow.names.contains(name) || workflow.names.contains(without(name, rows.round()));
   }
 
   /** Returns the calls and timers that the next request would start. */

@@ -68,8 +68,12 @@ final class WorkflowLife {
       workflow.path.reach(name);
       workflow.require("patched").admit(name);
       if (rows.get(name).end == null) {
+        boolean isEntered = !hasLaterSteps();
         rows.pend(StepRows.row(StepKind.STEP_KIND_CHOICE, name, ResultFormat.RESULT_FORMAT_JSON,
-            Boolean.toString(!hasLaterSteps())));
+            Boolean.toString(isEntered)));
+        if (isEntered) {
+          workflow.path.noteEarlierNames();
+        }
       }
       return Boolean.parseBoolean(StepRows.text(rows.get(name).end));
     }

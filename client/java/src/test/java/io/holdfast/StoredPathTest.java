@@ -93,6 +93,27 @@ class StoredPathTest extends WithWorkflow {
     assertEquals(List.of(), skips());
   }
 
+  @Test
+  void whatBeganBeforeAPatchIsNotItsFollower() {
+    // After a restart, the rows of calls have a suffix.
+    drainNow(job -> job.data().equals("again")
+        ? List.of(beginEarly(job), checkedLoan(job)) : job.restart("again"));
+    hf.send(JobMessage.of("fine", false).to(root));
+    drainNow(job -> List.of(beginEarly(job), act(job, "pay")));
+    assertEquals(List.of("a", "b"), ran.stream().sorted().toList()); // Only the children.
+    assertEquals(1, skips().size());
+    drain(job -> List.of(beginEarly(job), job.receive("fine", Boolean.class).result()));
+    assertEquals(List.of("begun", false), result());
+  }
+
+  private String beginEarly(Job<?> job) {
+    job.timer(DAYS);
+    job.call(ChildCall.to("upper", String.class).timeout(DAYS), "a");
+    job.map("upper", List.of("b"), String.class);
+    job.receive("other", String.class, DAYS);
+    return "begun";
+  }
+
   private void failOnce(Job<?> job) throws Exception {
     job.step("card", () -> {
       if (ran.add("card") && ran.size() == 1) {
