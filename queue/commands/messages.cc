@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/check.h"
 #include "base/mutant.h"
@@ -84,7 +85,12 @@ OutcomeCode AppendMessage(const SendCommand& command, const ItemOutcome& recipie
   std::string step(command.step);
   if (!command.follow_ups.empty() && machine->globals.level() >= kLevelOfSuccessors) {
     step += static_cast<char>(is_new ? OrEnqueueMark::kHasStartedJob : OrEnqueueMark::kUnused);
-    step += command.follow_ups.front().bytes;
+    const std::string_view job = command.follow_ups.front().bytes;
+    if (job.size() <= kSmallOrEnqueueBytesMax ||
+        (job.size() <= kOrEnqueueBytesMax &&
+         node->job.kin.step_bytes + job.size() <= kStepBytesWithOrEnqueueMax)) {
+      step += job;
+    }
   }
   if (!is_new && (node->job.flow.unread_messages >= kUnreadMessagesMax ||
                   !HasRoomForMessage(node->job, CountedBytesOfStep(step)))) {
@@ -98,8 +104,16 @@ OutcomeCode AppendMessage(const SendCommand& command, const ItemOutcome& recipie
   return OutcomeCode::kOk;
 }
 
-ItemOutcome EnqueueSuccessor(JobSpec spec, JobId predecessor, QueueState* queue,
+bool CanTakeOver(const Job& job, const std::vector<std::string_view>& steps) {
+  uint64_t bytes = job.kin.step_bytes;
+  for (const std::string_view step : steps) bytes += CountedBytesOfStep(step);
+  return !job.is_cancelled && !job.awaits_outbox && bytes <= kStepBytesWithMessageMax &&
+         job.kin.steps + job.kin.open_children + steps.size() <= kStepRowsWithMessageMax;
+}
+
+ItemOutcome EnqueueSuccessor(const SuccessorJob& successor, JobId predecessor, QueueState* queue,
                              MachineParts* machine) {
+  JobSpec spec = successor.job.spec;
   // The messages came before the job's end, so the rest of its window must not stop them.
   const auto* const entry = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key);
   if (entry != nullptr && entry->second.job == predecessor &&
@@ -108,11 +122,15 @@ ItemOutcome EnqueueSuccessor(JobSpec spec, JobId predecessor, QueueState* queue,
   }
   const EnqueueTerms terms = {.caps =
                                   MutantIs(Mutant::kSuccessorNeedsRoom) ? Caps::kAll : Caps::kNone};
-  const ItemOutcome item = EnqueueOne(queue, spec, machine, terms);
-  if (!item.deduplicated) return item;
-  const JobNode* const owner = item.state_known ? machine->tables.jobs.Find(item.job) : nullptr;
-  if (owner != nullptr && !owner->job.is_cancelled && !owner->job.awaits_outbox) return item;
-  spec.dedup_key = {};  // its owner will not run
+  const KeyOwner key =
+      spec.dedup_key.empty() ? KeyOwner() : FindKeyOwner(queue, spec, Joins::kNoBatch, machine);
+  const bool is_buried = key.yields != nullptr && IsBuriedWithKey(key.yields->job) &&
+                         !KeepsKeyForCleanup(key.yields->job);
+  const JobNode* const owner = is_buried ? key.yields : key.node;
+  if (owner != nullptr && CanTakeOver(owner->job, successor.steps)) {
+    return {.deduplicated = true, .job = owner->job.id, .due = {}};
+  }
+  if (is_buried || key.id != JobId()) spec.dedup_key = {};
   return EnqueueOne(queue, spec, machine, terms);
 }
 
@@ -155,7 +173,7 @@ void UncountMovedMessages(const SuccessorJob& successor, QueueState* queue, JobN
 ItemOutcome StartSuccessor(const SuccessorJob& successor, JobId predecessor, QueueState* queue,
                            MachineParts* machine) {
   if (MutantIs(Mutant::kSuccessorNotStarted)) return {.deduplicated = true, .job = {}, .due = {}};
-  const ItemOutcome item = EnqueueSuccessor(successor.job.spec, predecessor, queue, machine);
+  const ItemOutcome item = EnqueueSuccessor(successor, predecessor, queue, machine);
   if (item.code != OutcomeCode::kOk) return item;
   JobNode* const node = machine->tables.jobs.Find(item.job);
   for (const std::string_view step : successor.steps) AppendArrivedMessage(step, node, machine);

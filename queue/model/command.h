@@ -444,7 +444,7 @@ struct SuspensionWait {
 };
 
 // The job that gets the unread messages of one that is done (workflow.h). No cap stops it. If a
-// live job has its key, that one gets the steps instead.
+// live job has its key, that one gets the steps instead, unless it lacks room for them.
 struct SuccessorJob {
   AddressedJob job = {};                     // for the same queue
   std::vector<std::string_view> steps = {};  // encoded

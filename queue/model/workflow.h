@@ -69,6 +69,10 @@ inline constexpr uint32_t kUnreadMessagesMax = 1000;
 // Messages leave room for the handler's steps, because a job at its limits is buried.
 inline constexpr uint32_t kStepRowsWithMessageMax = kStepRowsMax / 4 * 3;
 inline constexpr uint32_t kStepBytesWithMessageMax = kStepBytesMax / 4 * 3;
+// A message keeps its or_enqueue job if that is small, or while both of the other bounds hold.
+inline constexpr size_t kSmallOrEnqueueBytesMax = 1 << 10;
+inline constexpr size_t kOrEnqueueBytesMax = 4 << 20;
+inline constexpr uint32_t kStepBytesWithOrEnqueueMax = kStepBytesMax / 4;
 // Kept steps may fill a parent's steps up to this size.
 inline constexpr uint32_t kStepBytesWithKeptMax = kStepBytesMax / 2;
 // A root that fails with a cleanup keeps a record for at least this long.
@@ -114,7 +118,8 @@ inline bool NeedsWaits(StepKind kind) {
          kind != StepKind::kMessage;
 }
 
-// In an encoded kMessage, one of these may follow the message id. The rest is then its or_enqueue.
+// In an encoded kMessage, one of these may follow the message id. The rest is then its or_enqueue,
+// or empty if that would take too much of the room for messages.
 enum class OrEnqueueMark : uint8_t {
   kUnused = 1,
   kHasStartedJob = 2,  // and no handler has received a message since

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "queue/model/workflow.h"
 #include "queue/testing/oracle.h"
@@ -39,11 +40,19 @@ ItemOutcome Oracle::StartSuccessor(const CompleteCommand& command) {
     return entry.second.job == command.held.job && entry.second.key == spec.dedup_key &&
            entry.second.expires != LogTime::Never();
   });
-  ItemOutcome item =
-      EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone, .is_from_producer = false});
-  const Job* const owner = item.state_known ? Find(item.job) : nullptr;
-  if (item.deduplicated && (owner == nullptr || owner->is_cancelled || owner->awaits_outbox)) {
-    spec.dedup_key = {};
+  const std::pair place(queue->id, std::string(spec.dedup_key));
+  const Job* replaced = nullptr;
+  const JobId named = dedups_.contains(place) ? dedups_[place].job : JobId();
+  const uint32_t keep = Find(named) == nullptr ? 0 : Find(named)->keep_seconds;
+  const std::optional<ItemOutcome> repeat = Repeat(spec, *queue, BatchId(), &replaced);
+  Job* const owner = dedups_.contains(place) ? Find(named) : nullptr;
+  if (owner != nullptr) owner->keep_seconds = keep & 0xffffff;  // this is no duplicate
+  const bool is_buried =
+      owner != nullptr && IsBuriedWithKey(*owner) && owner->flow.has_on_abort == 0;
+  ItemOutcome item = {.deduplicated = true, .job = named, .due = {}};
+  if (!(is_buried || (repeat.has_value() && repeat->state_known)) || owner->is_cancelled ||
+      owner->awaits_outbox) {
+    if (is_buried || repeat.has_value()) spec.dedup_key = {};
     item = EnqueueOne(spec, queue, {.caps = Entry::Caps::kNone, .is_from_producer = false});
   }
   if (item.code != OutcomeCode::kOk) return item;
@@ -74,7 +83,11 @@ Outcome Oracle::Do(const SendCommand& command) {
   if (job != nullptr) {
     std::string step(command.step);
     if (level_ >= FeatureLevel(9) && !command.follow_ups.empty()) {
-      step += (item.deduplicated ? "\x01" : "\x02") + std::string(command.follow_ups[0].bytes);
+      const std::string_view bytes = command.follow_ups[0].bytes;
+      step += item.deduplicated ? "\x01" : "\x02";
+      if (bytes.size() <= 1024 ||
+          (bytes.size() <= 4'194'304 && job->kin.step_bytes + bytes.size() <= 16'777'216))
+        step += bytes;
     }
     const bool fits = job->flow.unread_messages < 1000 &&
                       job->kin.steps + job->kin.open_children < 15'000 &&

@@ -33,6 +33,7 @@ absl::Status UnreadMessages::Add(std::string_view step) {
 }
 
 void UnreadMessages::AddMessage(const StepView& message, std::string_view step) {
+  if (!message.or_enqueue.empty()) last_job_ = message.or_enqueue;
   const bool is_named = found_ < named_.size() && named_[found_] == rows_;
   if (is_named) ++found_;
   if (!message.message_id.empty() && !ids_.emplace(message.message_id).second) return;
@@ -50,6 +51,10 @@ absl::Status UnreadMessages::Fill(CompleteCommand* command) {
     return absl::InvalidArgumentError(
         absl::StrCat("unread_rows: the job's row ", named_[found_], " is not a MESSAGE"));
   }
+  if (command->steps.size() + unread_.size() >= kStepRowsMax) {
+    return absl::InvalidArgumentError(
+        "unread_rows: together with `steps`, there are too many rows");
+  }
   command->seen_steps = rows_;
   command->unread = static_cast<uint32_t>(unread_.size());
   if (!IsRestart(*command)) {
@@ -59,7 +64,10 @@ absl::Status UnreadMessages::Fill(CompleteCommand* command) {
   if (MutantIs(Mutant::kRestartDropsNamedRow)) unread_.pop_back();
   for (std::string& step : unread_) {
     StepView message = DecodeStep(step).value();
-    if (has_received_ && std::exchange(message.has_started_job, false)) step = EncodeStep(message);
+    if (has_received_ && message.mark == OrEnqueueMark::kHasStartedJob) {
+      message.mark = OrEnqueueMark::kUnused;
+      step = EncodeStep(message);
+    }
     command->steps.emplace_back(step);
   }
   return absl::OkStatus();
@@ -69,23 +77,28 @@ void UnreadMessages::FillSuccessor(CompleteCommand* command) {
   std::vector<StepView> moved;
   for (const std::string& step : unread_) {
     StepView message = DecodeStep(step).value();
-    if (!message.or_enqueue.empty()) moved.push_back(std::move(message));
+    if (message.mark.has_value()) moved.push_back(std::move(message));
   }
   // Otherwise, a handler that never receives them would run forever.
-  const bool is_new = !std::ranges::all_of(moved, &StepView::has_started_job);
+  const bool is_new = std::ranges::any_of(
+      moved, [](const StepView& one) { return one.mark == OrEnqueueMark::kUnused; });
   if (moved.empty() || !(is_new || has_received_ || MutantIs(Mutant::kSuccessorsNeverEnd))) return;
+  const std::string_view job =
+      moved.front().or_enqueue.empty() ? last_job_ : moved.front().or_enqueue;
+  if (job.empty()) return;
   if (MutantIs(Mutant::kSuccessorForgetsIds)) received_ids_.clear();
   const std::string id = absl::StrCat(command->held.job.value());
   const auto kept = static_cast<ptrdiff_t>(std::min(received_ids_.size(), kReceivedIdsMax));
   SuccessorJob& successor = command->successor.emplace();
-  successor.job = DecodeAddressedJob(moved.front().or_enqueue).value();
+  successor.job = DecodeAddressedJob(job).value();
   successor.steps.push_back(
       Keep({.kind = StepKind::kNote,
             .name = kPredecessorNote,
             .result = {.kind = ResultKind::kText, .value = id},
             .received_ids = {received_ids_.end() - kept, received_ids_.end()}}));
+  moved.front().or_enqueue = job;  // for a further successor
   for (StepView& message : moved) {
-    message.has_started_job = true;
+    message.mark = OrEnqueueMark::kHasStartedJob;
     successor.steps.push_back(Keep(message));
   }
 }

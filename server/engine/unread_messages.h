@@ -47,6 +47,7 @@ class UnreadMessages {
   std::set<std::string, std::less<>> ids_;
   std::vector<std::string> received_ids_;  // the oldest first
   std::vector<std::string> unread_;
+  std::string last_job_;  // stands in for an or_enqueue that its message had no room for
   std::deque<std::string> parts_;
 };
 

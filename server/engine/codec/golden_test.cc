@@ -684,8 +684,10 @@ Lines SlotCommands() {
   const std::string job = EncodeAddressedJob("mail", JobSpec(), PayloadView());
   const std::string note =
       EncodeStep({.kind = StepKind::kNote, .name = "n", .received_ids = {"7"}});
-  const std::string message = EncodeStep(
-      {.kind = StepKind::kMessage, .name = "m", .or_enqueue = job, .has_started_job = true});
+  const std::string message = EncodeStep({.kind = StepKind::kMessage,
+                                          .name = "m",
+                                          .mark = OrEnqueueMark::kHasStartedJob,
+                                          .or_enqueue = job});
   const CompleteCommand done = {.successor =
                                     SuccessorJob{DecodeAddressedJob(job).value(), {note, message}}};
   return {

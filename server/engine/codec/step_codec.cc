@@ -47,12 +47,12 @@ bool ReadMessageId(ByteReader* in, std::string_view* id) {
 // The job is the rest of the step, so that the machine can append it.
 bool ReadOrEnqueue(ByteReader* in, StepView* step) {
   if (in->remaining() == 0) return true;
-  OrEnqueueMark mark = {};
+  OrEnqueueMark& mark = step->mark.emplace();
   if (!field_codec::ReadEnum(in, OrEnqueueMark::kHasStartedJob, &mark) ||
       mark < OrEnqueueMark::kUnused || !in->Skip(in->remaining(), &step->or_enqueue)) {
     return false;
   }
-  step->has_started_job = mark == OrEnqueueMark::kHasStartedJob;
+  if (step->or_enqueue.empty()) return true;
   const absl::StatusOr<AddressedJob> job = DecodeAddressedJob(step->or_enqueue);
   return job.ok() && job->role == JobRole::kPlain;
 }
@@ -83,9 +83,8 @@ void PutStepTail(std::string* out, const StepView& step) {
     out->append(*step.kept);
   } else if (step.kind == StepKind::kMessage) {
     PutBytes(out, step.message_id);
-    if (step.or_enqueue.empty()) return;
-    field_codec::PutEnum(
-        out, step.has_started_job ? OrEnqueueMark::kHasStartedJob : OrEnqueueMark::kUnused);
+    if (!step.mark.has_value()) return;
+    field_codec::PutEnum(out, *step.mark);
     out->append(step.or_enqueue);
   } else if (step.kind == StepKind::kRestart ||
              (step.kind == StepKind::kNote && !step.received_ids.empty())) {

@@ -55,8 +55,8 @@ struct StepView {
   std::string_view cleanup = {};
   // kEnd: the child's rows, laid out as in FORMAT.md. Empty: they were too large to keep.
   std::optional<std::string_view> kept = std::nullopt;
-  std::string_view or_enqueue = {};  // kMessage: an encoded AddressedJob. Empty: none
-  bool has_started_job = false;      // with that; see OrEnqueueMark
+  std::optional<OrEnqueueMark> mark = std::nullopt;  // kMessage, if it was sent with or_enqueue
+  std::string_view or_enqueue = {};  // with a mark: an encoded AddressedJob, or empty
 
   bool operator==(const StepView&) const = default;
 };

@@ -39,7 +39,9 @@ inline bool AddsLongSteps(const CommandBody& body) {
 inline bool StepsNeedRoom(const CommandBody& body, const EnqueueGate& gate) {
   const auto* const send = std::get_if<SendCommand>(&body);
   if (send == nullptr) {
-    // A restart drops more than it adds, as a rule.
+    // A restart drops more than it adds, as a rule. So does a job with a successor.
+    const auto* const complete = std::get_if<CompleteCommand>(&body);
+    if (complete != nullptr && complete->successor.has_value()) return !gate.HasReserveLeft();
     return AddsLongSteps(body) &&
            !(IsRestart(std::get<CompleteCommand>(body)) && gate.HasReserveLeft());
   }

@@ -535,7 +535,8 @@ const (
 	// Until the job is handed out. If it comes back, it does not regain the key.
 	DedupScope_DEDUP_SCOPE_WAITING DedupScope = 2
 	// While the job is ready, delayed or reserved. Burying it frees the key, and a kick does not take
-	// the key again.
+	// the key again. From feature level 9, a buried job with steps keeps the key for messages until
+	// a new job takes it, and a kick takes it back if it is free.
 	DedupScope_DEDUP_SCOPE_DONE DedupScope = 3
 )
 

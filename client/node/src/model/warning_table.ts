@@ -41,13 +41,6 @@ export const WARNING_KINDS = {
       " messages for that key. To continue the buried workflow instead, cancel the new " +
       "job, and then kick the old one.",
   },
-  kicked_without_key: {
-    fromServer: true,
-    rejectable: true,
-    text: "A newer job has this workflow's dedup key. Both jobs will run, and messages for " +
-      "that key reach only the newer one. Cancel one of them. If you cancel the newer " +
-      "job before the kick, the old one gets its key back.",
-  },
   dedup_window_ended: {
     fromServer: true,
     rejectable: true,
@@ -107,8 +100,8 @@ export const WARNING_KINDS = {
   kick_doubles_job: {
     fromServer: true,
     rejectable: false,
-    text: "Another job has taken the buried job's dedup key, so both will run. If one run " +
-      "is enough, cancel one of them.",
+    text: "Another job has taken the buried job's dedup key, so both will run. Messages for" +
+      " that key reach only the other job. If one run is enough, cancel one of them.",
   },
   cancel_breaks_order: {
     fromServer: true,

@@ -400,8 +400,8 @@ groups:
         annotations:
           summary: "Jobs of queue {{ $labels.queue }} have ended with unread messages."
           description: >-
-            Those messages are dropped. Check their names. If every message counts, let the handler restart
-            its job instead of returning. If late messages do not matter, exclude the queue from this rule.
+            Those messages are dropped. Check their names. If every message counts, send it with
+            or_enqueue. If late messages do not matter, exclude the queue from this rule.
 
       # The last line is for feature levels below 5. It leaves out "*", which also rises when a shard
       # moves to the node.
