@@ -75,6 +75,23 @@ test('removing only the call of patched is safe', async (t) => {
   assert.deepEqual([await run(loan(step, 'final')), warnings], ['pay', []]);
 });
 
+test('what began before a patch is not its follower', async (t) => {
+  const { node, now, run, step, tries, warnings } = await start(t);
+  const early = (version) => async (job) => {
+    if (job.data === 0) return job.restart(1); // Then the rows of calls have a suffix.
+    const handles = [job.timer('1d'), job.call('nobody', 1, { timeout: '1d' })];
+    handles.push(job.map('nobody', [1, 2]), job.receive('other', { timeout: '1d' }));
+    if (version === 'new' ? job.patched('check') : version === 'final') await job.sleep('1m');
+    await step(job, 'pay');
+    for (const handle of handles) handle.cancel();
+    return 'paid';
+  };
+  await now(early('new'));
+  await node.advance('1m');
+  assert.deepEqual([await now(early('old')), tries, warnings], ['delayed', [], ['patch_skipped']]);
+  assert.deepEqual([await run(early('final')), tries], ['paid', ['pay']]);
+});
+
 test('a child process checks patches, and its worker does not', async (t) => {
   const { node, now, run, step, warnings } = await start(t);
   const options = (name) => ({ module: new URL(`../support/${name}.mjs`, import.meta.url) });

@@ -20,6 +20,7 @@ import { CARRIED, PATCHED, textOf } from './fold';
 import { jsonRow } from './history';
 import { Receive } from './inbox';
 import { LocalStep } from './local_step';
+import { noteEarlierNames } from './patch_check';
 import type { Run } from './run';
 import type { RunControl } from './run_control';
 import { DEFAULT_NAME_BYTES_MAX, toStepName } from './step_names';
@@ -37,6 +38,8 @@ const RECEIVE_OPTIONS = new OptionNames<{ timeout?: Span }>('a receive', ['timeo
 export class Durable {
   private readonly run: Run;
   private readonly patches = new Map<string, boolean>();
+  /** The names of receives and maps, and of calls whose rows have another name. */
+  private readonly rowless = new Set<string>();
   private onAborts = 0;
   private lastOnAbort: Step | undefined;
 
@@ -61,6 +64,7 @@ export class Durable {
       ? itemsOfMap(run, name, toItems(data), setup)
       : itemsOfCall(run, name, data, setup);
     const own = isMap ? name : (items[0]?.step ?? name);
+    if (isMap || own !== name) this.rowless.add(name);
     const timeout = control.outgoing.timers.timeoutOf(own, setup.timeoutMs);
     const call = new Call(own, { queue: setup.queue, isMap, concurrency, items, timeout }, run);
     if (!control.admit(call)) return never();
@@ -105,6 +109,7 @@ export class Durable {
     const message = toStepName(given, 'name');
     const timeoutMs = optional(toRemainingMs, RECEIVE_OPTIONS.read(options).timeout, 'timeout');
     const name = this.claim(undefined, cut(`receive:${message}`, DEFAULT_NAME_BYTES_MAX));
+    this.rowless.add(name);
     return this.handleOf(new Receive(name, message, timers.timeoutOf(name, timeoutMs), inbox));
   }
 
@@ -134,8 +139,10 @@ export class Durable {
       stored === undefined
         ? !run.isBehind() && !this.control.outgoing.inbox.isBehind()
         : textOf(stored) === 'true';
-    if (stored === undefined && isRunning)
+    if (stored === undefined && isRunning) {
       run.history.pending.push(jsonRow(StepKind.CHOICE, name, isPatched));
+      if (isPatched) noteEarlierNames(run, this.rowless);
+    }
     this.patches.set(name, isPatched);
     return isPatched;
   }

@@ -24,6 +24,8 @@ export const RECEIVE_COUNT = 'receive_count';
 
 /** The NOTE of a run that has skipped a patch. Its text is `ATTEMPT FIRST_ROW`. */
 export const PATCH_SKIPPED = 'patch_skipped';
+/** The NOTE with the names that began before a patch, but had no row. */
+export const BEFORE_PATCH = 'before_patch';
 /** The NOTE with the row of a message that the loser of a native race has left to others. */
 export const PASSED_ON = 'passed_on';
 /** Begins the name of a patch's CHOICE. */
@@ -32,8 +34,10 @@ export const PATCHED = 'patched:';
 /** A patch that the job has entered. */
 export interface Patch {
   readonly at: number;
-  /** The first later row that names a step, call, timer, race or receive. */
-  follower?: Step;
+  /** The names in the BEFORE_PATCH notes after it. */
+  readonly earlier: Set<string>;
+  /** The first later row with another name, and the notes about receives that precede it. */
+  readonly followers: Step[];
 }
 
 export function textOf(row: Step): string {
@@ -70,7 +74,8 @@ export class Fold {
   openChildren = 0;
   onAborts = 0;
   lastDueMicros = 0n;
-  private readonly unfollowed: Patch[] = [];
+  private unfollowed: Patch[] = [];
+  private round = '';
   private folded = 0;
   private last: Step | undefined;
 
@@ -88,6 +93,12 @@ export class Fold {
   catchUp(rows: readonly Step[]): void {
     for (; this.folded < rows.length; ++this.folded)
       this.fold((this.last = rows[this.folded] as Step));
+  }
+
+  /** The handler's name for a row, up to its first bracket. */
+  stemOf(name: string): string {
+    const stem = name.replace(/\[.*|:timeout$/s, '');
+    return stem.endsWith(this.round) ? stem.slice(0, stem.length - this.round.length) : stem;
   }
 
   private fold(row: Step): void {
@@ -131,6 +142,9 @@ export class Fold {
       case StepKind.MESSAGE:
         this.messages.push(this.folded);
         break;
+      case StepKind.RESTART:
+        this.round = `@${row.restarts ?? 0}`;
+        break;
       case StepKind.ON_ABORT:
         this.hasCleanup = true;
         if (name !== CARRIED) this.onAborts += 1;
@@ -142,7 +156,7 @@ export class Fold {
       if (!this.firstRows.has(name)) this.firstRows.set(name, this.folded);
       this.follow(row);
     } else if (isTruePatch(row) && !this.steps.has(name)) {
-      const patch = { at: this.folded };
+      const patch = { at: this.folded, earlier: new Set<string>(), followers: [] };
       this.patches.set(name, patch);
       this.unfollowed.push(patch);
     }
@@ -153,6 +167,8 @@ export class Fold {
     this.notes.set(name, text);
     if (row.receivedIds?.length) this.messages.push(this.folded);
     if (name === PASSED_ON) this.passedOn.add(Number(text));
+    if (name === BEFORE_PATCH)
+      for (const { earlier } of this.unfollowed) text.split('\n').forEach((n) => earlier.add(n));
     if (name === RECEIVE_COUNT) this.follow(row);
     if (name !== RECEIVES || text === '') return;
     this.follow(row);
@@ -162,7 +178,13 @@ export class Fold {
 
   private follow(row: Step): void {
     if (this.unfollowed.length === 0) return;
-    for (const patch of this.unfollowed.splice(0)) patch.follower = row;
+    // A receive may have begun before the patch, so the search goes on after its note.
+    const stem = row.kind === StepKind.NOTE ? undefined : this.stemOf(row.name ?? '');
+    this.unfollowed = this.unfollowed.filter(({ earlier, followers }) => {
+      if (stem !== undefined && earlier.has(stem)) return true;
+      followers.push(row);
+      return stem === undefined;
+    });
   }
 
   private decide(name: string, row: Step): void {

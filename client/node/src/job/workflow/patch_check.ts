@@ -4,7 +4,7 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { Bury, Snooze } from '../../model/verdicts';
 import { Call } from './call';
-import { PATCHED, PATCH_SKIPPED, type Patch, RECEIVE_COUNT, textOf } from './fold';
+import { BEFORE_PATCH, PATCHED, PATCH_SKIPPED, type Patch, RECEIVE_COUNT, textOf } from './fold';
 import { textRow } from './history';
 import { Receive } from './inbox';
 import type { Outgoing } from './outgoing';
@@ -15,6 +15,23 @@ import type { Wait } from './wait';
 const DELAY_MS_MIN = 1_000;
 const DELAY_MS_MAX = 60_000;
 const SERIES_MS_MAX = 3_600_000;
+const EARLIER_NAMES_MAX = 100;
+
+/**
+ * After a new true patch, lists what will get its row later, although old code reaches it too.
+ * `rowless`: the names that never get a row.
+ */
+export function noteEarlierNames({ history, names }: Run, rowless: ReadonlySet<string>): void {
+  const pending = new Set(history.pending.map(({ name }) => name));
+  const stems = new Set<string>();
+  for (const name of names.all()) {
+    const { call, end, timerAt = -1 } = history.steps.get(name) ?? {};
+    const hasRow = call !== undefined || end !== undefined || timerAt >= 0 || pending.has(name);
+    if (!hasRow && !rowless.has(name)) stems.add(history.fold.stemOf(name));
+  }
+  const text = [...stems].slice(-EARLIER_NAMES_MAX).join('\n');
+  if (text !== '') history.pending.push(textRow(StepKind.NOTE, BEFORE_PATCH, text));
+}
 
 export class PatchCheck {
   hasStopped = false;
@@ -27,21 +44,25 @@ export class PatchCheck {
     private readonly run: Run,
     private readonly outgoing: Outgoing,
   ) {
-    this.unreached = [...run.history.fold.patches].filter(([, { follower }]) => follower);
+    this.unreached = [...run.history.fold.patches];
   }
 
   /** Whether the run has yet to reach a patch or its follower. */
   get isOpen(): boolean {
     if (this.unreached.length === 0) return false;
     this.unreached = this.unreached.filter(
-      ([name, { follower }]) => !this.run.names.has(name) && !this.hasReached(follower as Step),
+      ([name, { followers }]) =>
+        !this.run.names.has(name) && !followers.every((row) => this.hasReached(row)),
     );
     return this.unreached.length > 0;
   }
 
   /** Whether an unreached patch begins with this step. */
   begins(name: string): boolean {
-    return this.isOpen && this.unreached.some(([, { follower }]) => follower?.name === name);
+    return (
+      this.isOpen &&
+      this.unreached.some(([, { followers }]) => followers.some((row) => row.name === name))
+    );
   }
 
   /**
