@@ -40,7 +40,7 @@ _received = contextvars.ContextVar[frozenset[int]]("holdfast_failures", default=
 class Failure:
     """facts: for a step, the description of its error. None for a child or a receive.
 
-    is_replayed: it is from an earlier run. is_exact: any use of a missing part is noticed.
+    is_replayed: it is from an earlier run. is_exact: the error is as good as the original.
     branch: the task that received it. others: the tasks that were busy with other steps then.
     next: the name with which the handler went on. before: the names that it had used until then.
     """

@@ -60,7 +60,12 @@ class Ending:
     """
 
     def __init__(
-        self, run: Run, caught: Caught, journal: Journal, paths: Paths, mailboxes: dict[str, Mailbox]
+        self,
+        run: Run,
+        caught: Caught,
+        journal: Journal,
+        paths: Paths,
+        mailboxes: dict[str, Mailbox],
     ) -> None:
         self._run, self._history = run, run.history
         self._caught, self._journal, self._paths = caught, journal, paths
@@ -101,6 +106,9 @@ class Ending:
         with run.lock:
             error = self._check_path(error)
         is_suspended = self._is_suspended
+        # A message with or_enqueue may come at any time, even if the handler has not asked for one.
+        may_get_one = run.job._allows_unread_rows and run.job._has_key and bool(self._history.rows)
+        has_messages = has_messages or (may_get_one and not is_suspended)
         if self._must_flush(is_suspended, has_failed=error is not None, is_checked=has_messages):
             yield Step(self._journal.flush, lambda: off_loop(self._journal.flush))
         with run.lock:

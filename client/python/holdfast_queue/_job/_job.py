@@ -100,6 +100,7 @@ class Job(Generic[J]):
     _watch: HandlerWatch | None = None
     _allows_waits = False  # The cluster has feature level 8.
     _allows_unread_rows = False  # It has level 9.
+    _has_key = False
     _resends_children = False
     _path = ""  # the key of the call that has made it, unless its parent is a plain root
     _has_advanced = False  # A stored value has reset its failures.
@@ -560,6 +561,7 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
     )
     job._allows_waits = message.allows_waits
     job._allows_unread_rows = message.allows_unread_rows
+    job._has_key = bool(message.dedup_key)
     if count := message.step_count:
         job._handed = list(message.steps), message.steps_offset, count, message.log_micros
         job._resends_children = message.resend_children

@@ -2,13 +2,26 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any, Callable, NoReturn
 
 _USES = (
     "bool eq ne lt le gt ge hash len iter contains getitem call str bytes format int float index "
     "add radd sub rsub mul rmul and or await enter fspath"
 )
-IS_TRUE = "bool"  # among the known values: what `if` makes of the object
+_IS_TRUE = "bool"  # among the known values: what `if` makes of the object
+_OF_STATUS = ("status", "status_code", "reason", "reason_phrase", "ok", "is_success", "is_error")
+_OF_CLASS = ("is_redirect", "is_client_error", "is_server_error")
+
+
+def status_of(response: Any) -> dict[str, Any]:
+    """The values that a LeftOut can know of an HTTP response."""
+    if type(response) is LeftOut:
+        return dict(response._LeftOut__known)
+    with contextlib.suppress(Exception):
+        names = [name for name in _OF_STATUS + _OF_CLASS if hasattr(response, name)]
+        return {name: getattr(response, name) for name in names} | {_IS_TRUE: bool(response)}
+    return {}
 
 
 class LeftOut:
@@ -27,9 +40,11 @@ class LeftOut:
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("__", "_LeftOut__")):
             raise AttributeError(name)
-        if name not in self.__known:
-            self.__on_read(f"{self.__path}.{name}")
-        return self.__known[name]
+        if name in self.__known:
+            return self.__known[name]
+        if _IS_TRUE in self.__known and name in _OF_STATUS + _OF_CLASS:
+            raise AttributeError(name)  # The original had none.
+        return self.__on_read(f"{self.__path}.{name}")
 
     def _use(self, *_: object, **__: object) -> NoReturn:
         self.__on_read(self.__path)
@@ -38,7 +53,7 @@ class LeftOut:
     __class__ = property(_use)  # type: ignore[assignment]  # isinstance() reads it
 
     def __bool__(self) -> bool:
-        return bool(self.__known[IS_TRUE]) if IS_TRUE in self.__known else self._use()
+        return bool(self.__known[_IS_TRUE]) if _IS_TRUE in self.__known else self._use()
 
     def __str__(self) -> str:
         return self.__text or self._use()

@@ -76,7 +76,8 @@ class Paths:
         unstored = (
             name.partition("[")[0]
             for name, wait in self._names.used.items()
-            if name not in self._history.reached and not name.startswith(PATCHED)
+            if name not in self._history.reached
+            and not name.startswith(PATCHED)
             and not isinstance(wait, Receive)
             and not (isinstance(wait, Calls) and not wait.unsent)
         )

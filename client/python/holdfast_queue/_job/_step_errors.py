@@ -6,6 +6,7 @@ A row may come from anywhere, so a rebuild imports nothing and calls no construc
 from __future__ import annotations
 
 import contextlib
+import enum
 import functools
 import http
 import inspect
@@ -17,7 +18,7 @@ from collections.abc import Iterator
 from typing import Any, Callable, NoReturn
 
 from ._failures import message_of
-from ._left_out import IS_TRUE, LeftOut
+from ._left_out import LeftOut, status_of
 from ._step_rows import StepFailed
 
 _MESSAGE_MAX = 2000
@@ -26,7 +27,6 @@ _TEXT_MAX = 256
 _CAUSES_MAX = 4
 _CLASSES_MAX = 256
 _MESSAGE = "__holdfast_message__"
-_OF_STATUS = ("status", "status_code", "reason", "reason_phrase", "ok", "is_success", "is_error", "is_redirect", "is_client_error", "is_server_error")
 _HEAP_TYPE = 1 << 9  # in __flags__: the class is not built in
 _SENSITIVE = re.compile(
     r"request(?!_?id$)|response|header|cookie|auth|token|secret|password|api_?key", re.IGNORECASE
@@ -61,18 +61,24 @@ def _attributes(error: BaseException) -> Iterator[tuple[str, Any]]:
             yield name, value
 
 
-def _status_in(name: str, value: Any) -> dict[str, Any]:
-    """What is kept of an HTTP response, which requests and httpx attach to their errors."""
-    with contextlib.suppress(Exception):
-        if name == "response":
-            found = {key: getattr(value, key) for key in _OF_STATUS if hasattr(value, key)}
-            known = {key: one for key, one in found.items() if _is_scalar(one)}
-            return known | {IS_TRUE: bool(value)}
-    return {}
+def _kept_of(name: str, value: Any) -> dict[str, Any]:
+    """What is kept of an enum, and of the response that requests and httpx attach to errors."""
+    if issubclass(type(value), enum.Enum):
+        return {"enum": _name_of(type(value)), "name": value.name}
+    known = status_of(value) if name == "response" else {}
+    return {key: one for key, one in known.items() if _is_scalar(one)}
+
+
+def _stand_in(name: str, known: dict[str, Any], on_read: Callable[[str], NoReturn]) -> Any:
+    """An enum's member is compared with `is`, which a LeftOut would not notice."""
+    kind = find_class(known["enum"], enum.Enum) if "enum" in known else None
+    if kind is not None and known["name"] in kind.__members__:
+        return kind[known["name"]]
+    return LeftOut(name, {} if "enum" in known else known, on_read)
 
 
 def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
-    """`partial` says that something was left out, and `watched` that a replay can notice its use."""
+    """`partial` says that something was left out, and `missing` which fields."""
     own = {name: value for name, value in _attributes(error) if not name.startswith("__")}
     kept = [
         (name, value)
@@ -92,12 +98,10 @@ def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
     # C code reads the fields of built-in classes without checking their types.
     built_in = _slots(_built_in_base(type(error)))
     names = [name for name in left_out if _is_scalar(name) and name not in built_in][:_FIELDS_MAX]
-    facts |= {"partial": True, "missing": {name: _status_in(name, own[name]) for name in names}}
+    facts |= {"partial": True, "missing": {name: _kept_of(name, own[name]) for name in names}}
     if error.__cause__ is not None and causes:
         facts["cause"] = describe(error.__cause__, causes - 1)
-    is_listed = len(names) == len(left_out) and len(args) <= _FIELDS_MAX
-    has_cause = error.__cause__ is None or "cause" in facts
-    return facts | {"watched": is_listed and has_cause and len(message) <= _MESSAGE_MAX}
+    return facts
 
 
 def parse(row: Any) -> dict[str, Any]:
@@ -113,14 +117,14 @@ def _shaped(facts: dict[str, Any]) -> dict[str, Any]:
     return facts | {key: kind() for key, kind in _SHAPE.items() if type(facts.get(key)) is not kind}
 
 
-def find_class(name: str) -> type[Exception] | None:
-    """Looks among the classes of the loaded modules."""
+def find_class(name: str, base: type = Exception) -> Any:
+    """Looks among the classes of the loaded modules. Returns None if there is no such subclass."""
     parts = name.split(".")
     for split in range(len(parts) - 1, 0, -1):
         found: Any = sys.modules.get(".".join(parts[:split]))
         for part in parts[split:]:
             found = getattr(found, "__dict__", {}).get(part)
-        if isinstance(found, type) and issubclass(found, Exception):
+        if isinstance(found, type) and issubclass(found, base):
             return found
     return None
 
@@ -135,7 +139,7 @@ def _search_classes(name: str) -> list[type[Exception]]:
 
 
 def rebuild(facts: dict[str, Any], on_read: Callable[[str], NoReturn]) -> tuple[Exception, bool]:
-    """Returns the error, and whether the handler cannot tell it from the original unnoticed.
+    """Returns the error, and whether the handler cannot tell it from the original.
 
     on_read: is called when the handler uses a part that was left out.
     """
@@ -146,9 +150,8 @@ def rebuild(facts: dict[str, Any], on_read: Callable[[str], NoReturn]) -> tuple[
         error = _instance(kind, facts, on_read)
         is_same = len(kinds) == 1 and message_of(error) == facts["message"]
         if type(facts.get("cause")) is dict:
-            error.__cause__, is_same_cause = rebuild(_shaped(facts["cause"]), on_read)
-            is_same &= is_same_cause
-        return error, is_same and (facts.get("watched") is True or not facts.get("partial"))
+            error.__cause__ = rebuild(_shaped(facts["cause"]), on_read)[0]
+        return error, is_same and not facts.get("partial")
     unknown = StepFailed(facts["message"])
     unknown.type, unknown.fields = facts["type"], facts["fields"]
     return unknown, False
@@ -198,7 +201,7 @@ def _instance(
     BaseException.__init__(error, *args)
     slots, built_in = _slots(kind), _slots(base)
     missing = facts.get("missing", {}).items()
-    parts = {name: LeftOut(name, known, on_read) for name, known in missing if name not in built_in}
+    parts = {name: _stand_in(name, one, on_read) for name, one in missing if name not in built_in}
     for name, value in (parts | facts["fields"]).items():
         if name.startswith("__"):
             continue

@@ -330,7 +330,7 @@ class StepRunner:
         return Failure(name, error, facts, is_replayed=True, is_exact=is_exact)
 
     def _on_read(self, step: str, field: str) -> NoReturn:
-        what = f"the handler has read {field} of the error of the step {step!r}, which is not stored"
+        what = f"the handler has read {field}, which is not stored, from the error of {step!r}"
         if self._run.has_ended:
             raise AttributeError(what)
         self._run.stop(misled(what, self._run.job.id, step))

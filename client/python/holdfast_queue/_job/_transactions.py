@@ -66,7 +66,7 @@ def _report_uses() -> None:
 
 
 def _sees_writes(connection: Any) -> bool:
-    """Whether a read of the driver's connection is reported, and a closure's hold on it is found."""
+    """Whether a read of the driver's connection is reported, and a closure that holds it found."""
     seen: list[Writes] = []
     before = _watching.set(SimpleNamespace(note=lambda _, writes: seen.append(writes)))
     try:

@@ -75,7 +75,7 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
 def _describe(job: Job, call: Job) -> Described:
     names = _JOB_FIELDS + _OPTIONAL_FIELDS + _WORKFLOW_FIELDS
     arguments = {name: getattr(job, name) for name in names}
-    facts = ("_allows_waits", "_allows_unread_rows", "_resends_children", "_path")
+    facts = ("_allows_waits", "_allows_unread_rows", "_has_key", "_resends_children", "_path")
     flow = {name: getattr(job, name) for name in facts}
     rows = b""
     if (history := job._history) is not None:

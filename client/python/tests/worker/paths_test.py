@@ -154,6 +154,28 @@ class KeysTest(PathCase):
         self.deploy(self.take_one)
         self.assertEqual((list(self.runs.items()), self.logged.codes), ([*zip("abc", [1] * 3)], []))
 
+    def test_a_message_moves_on_although_the_run_has_asked_for_none(self) -> None:
+        def root(job: Job) -> Any:
+            if job.data != "first":
+                return self.take_one(job)
+            self.step(job, "flush")
+            return self.send("late", message_id="1")
+
+        self.hf.enqueue("root", "first", dedup_key="k")
+        self.deploy(root)
+        self.assertEqual(self.runs, {"flush": 1, "late": 1})
+
+    def test_large_data_of_or_enqueue_leaves_room_for_messages(self) -> None:
+        def root(job: Job) -> None:
+            numbers = [job.receive("m").result() for _ in range(20)]
+            job.step("count", lambda: self.runs.update(numbers))
+
+        item = Item("x" * 900_000)
+        for number in range(60):
+            self.hf.send(queue="root", dedup_key="k", name="m", data=number, or_enqueue=item)
+        self.deploy(root)
+        self.assertEqual(list(self.runs.items()), [(number, 1) for number in range(60)])
+
     def test_a_handler_that_never_receives_does_not_run_in_a_circle(self) -> None:
         for data, runs in (("a", 1), ("ab", 2)):
             self.runs.clear()

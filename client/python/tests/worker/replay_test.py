@@ -176,12 +176,12 @@ class ErrorsTest(StepCase):
         self.start(root, "status")
         self.assertEqual((self.result(), self.runs), (404, {"fetch": 1}))
         self.start(root, "text")
-        self.assertRegex(self.failure(), r"read response\.text .* inside the step.* --step fetch")
+        self.assertRegex(self.failure(), r"read response\.text, .* inside the step.* --step fetch")
         self.assertEqual(self.runs, {"fetch": 2})
 
     def test_an_error_without_its_class_buries_the_job_on_another_path(self) -> None:
         def root(job: Job) -> None:
-            kind = type("Local", (Exception,), {"__qualname__": f"Local{len(self.events)}"})
+            kind = type("Local", (Exception,), {})
 
             def fetch() -> None:
                 self.runs["fetch"] += 1
@@ -191,7 +191,8 @@ class ErrorsTest(StepCase):
                 job.step("fetch", fetch)
             job.sleep(1)
 
-        self.start(root)
+        with mock.patch("holdfast_queue._job._step_errors._search_classes", return_value=[]):
+            self.start(root)
         self.assertRegex(self.failure(), "could not fully rebuild .* inside the step")
         self.assertEqual(self.runs, {"fetch": 1})
 

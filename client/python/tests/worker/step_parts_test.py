@@ -8,6 +8,7 @@ import subprocess
 import sys
 import traceback
 import unittest
+import uuid
 from types import SimpleNamespace
 from typing import Any, NoReturn
 from unittest import mock
@@ -86,7 +87,9 @@ class ErrorsTest(unittest.TestCase):
         self.assertNotIn("s3", json.dumps(describe(error)))
         copy, is_exact = rebuilt(describe(error))
         found = copy.response.status_code, bool(copy.response), repr(copy.__cause__), is_exact
-        self.assertEqual(found, (402, True, "KeyError('k')", True))
+        self.assertEqual(found, (402, True, "KeyError('k')", False))
+        self.assertEqual(describe(copy)["missing"], describe(error)["missing"])
+        self.assertFalse(hasattr(copy.response, "status"))
         for read in (str, len, list, lambda one: one.text, lambda one: isinstance(one, dict)):
             self.assertRaises(Read, read, copy.response)
 
@@ -94,15 +97,16 @@ class ErrorsTest(unittest.TestCase):
         printed = Printed()
         vars(printed).update(status=402, request=SimpleNamespace(url="/pay"))
         for error in (printed, OSError(object()), ValueError([1], [2])):
-            copy, is_exact = rebuilt(describe(error))
+            copy = rebuilt(describe(error))[0]
             lines = traceback.format_exception(type(copy), copy, None)
             self.assertIn(f"{type(error).__name__}: {error}", lines[-1])
             self.assertIn(type(error).__name__, f"{copy!r} {vars(copy)}")
-            self.assertEqual((isinstance(copy, type(error)), is_exact), (True, True))
+            self.assertIsInstance(copy, type(error))
 
-    def test_a_partial_error_of_an_older_worker_is_not_exact(self) -> None:
-        facts = {"type": "builtins.OSError", "message": "402", "partial": True}
-        self.assertFalse(rebuilt(facts)[1])
+    def test_a_member_of_an_enum_comes_back_as_itself(self) -> None:
+        error = OSError()
+        error.kind = uuid.SafeUUID.unsafe
+        self.assertIs(rebuilt(describe(error))[0].kind, error.kind)
 
     def test_only_loaded_classes_of_errors_are_used(self) -> None:
         for name in ("wave.Error", "builtins.dict", "builtins.SystemExit", "TypeError", 7):
