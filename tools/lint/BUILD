@@ -15,6 +15,7 @@ RULES = [
     "macros",
     "mentions",
     "names",
+    "probes",
     "readmes",
     "returns",
     "sizes",

@@ -13,6 +13,7 @@ from tools.lint import includes
 from tools.lint import macros
 from tools.lint import mentions
 from tools.lint import names
+from tools.lint import probes
 from tools.lint import readmes
 from tools.lint import returns
 from tools.lint import sizes
@@ -427,6 +428,16 @@ class Machine final : public Base {
         self.assert_clean(mentions, self.CODE | {
             "docs/a.md": "JobMachine of old\n\n```python\nstatus_code = error_details\n```\n",
             "CHANGELOG.md": "- `JobMachine` is gone\n"})
+
+
+class ProbesTest(unittest.TestCase):
+    def test_only_listed_files_inspect_the_runtime(self):
+        files = {"client/go/a.go": "runtime.Stack(b, false)", "client/go/b.go": "",
+                 "client/go/a_test.go": "runtime.Caller(1)"}
+        self.assertEqual(probes.check(trees.Tree(files), {"client/go/a.go": "why"}), [])
+        unlisted, stale = probes.check(trees.Tree(files), {"client/go/b.go": "why"})
+        self.assertIn("a.go: runtime.Stack( inspects", unlisted)
+        self.assertIn("b.go has no probe any more", stale)
 
 
 if __name__ == "__main__":
