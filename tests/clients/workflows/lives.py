@@ -181,7 +181,7 @@ def _play(trial: TimedTrial, wave: int, lives: Sequence[_Life]) -> None:
             life.act(trial, hour)
         trial.settle()
         if hour % 2 or hour >= _TROUBLED_HOURS:
-            trial.call("Kick", queue=QUEUE, max_jobs=1000, **{"from": "BURIED"})
+            trial.call("Kick", 200, queue=QUEUE, max_jobs=1000, **{"from": "BURIED"})
             trial.settle()
         trial.collect_effects(hour)
         trial.set_versions(_versions(wave, hour + 1))

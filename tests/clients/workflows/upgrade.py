@@ -102,7 +102,7 @@ def _work(trial: Trial, workers: Sequence[Command], rounds: int = 1) -> None:
 
 
 def check_upgrade(old_server: str, holdfast: str, old: Command, new: Command, level: int) -> None:
-    """Workflows that the old release began pass between old and new workers, at both feature levels."""
+    """Workflows of the old release pass between old and new workers, at both feature levels."""
     workflows = [*map(_staggered, range(90)), *map(_branched, range(10))]
     workflows = [_timeless(one) for one in workflows]
     with Node(old_server, *NODE_FLAGS) as node:
