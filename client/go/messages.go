@@ -196,6 +196,13 @@ func (w *workflow) unread() *uint32 {
 // serverKeepsUnread reports whether the server carries over and reports the unread messages.
 func (w *workflow) serverKeepsUnread() bool { return w.job.lease.job.AllowsUnreadRows }
 
+// checksMessagesAtEnd includes any workflow with a key, because a message with OrEnqueue may come
+// although the handler has asked for none. The caller holds mu.
+func (w *workflow) checksMessagesAtEnd() bool {
+	return w.unread() != nil ||
+		w.serverKeepsUnread() && w.job.lease.job.DedupKey != "" && w.rows.count > 0
+}
+
 // unreadRows returns nil unless the server takes them. The caller holds mu.
 func (w *workflow) unreadRows() (rows []uint32) {
 	for _, message := range w.rows.messages {

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -167,7 +168,7 @@ func (w *workflow) mustStoreFirst(verdict Verdict) bool {
 		w.rows.pending = []*pb.Step{w.patches.note(w.job.lease.job)}
 	case w.fatal != nil || !w.suspended && verdict.outcome != Done:
 		w.pendErrors(handledErrors)
-	case w.suspended && w.restart == nil && w.loneSleep() == nil, !w.suspended && w.unread() == nil:
+	case w.suspended && w.restart == nil && w.loneSleep() == nil, !w.suspended && !w.checksMessagesAtEnd():
 		return false
 	default: // The server ignores these requests if a message has arrived meanwhile.
 		w.pendErrors(allErrors)
@@ -198,12 +199,13 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 		return Retry(fmt.Errorf("the handler returned %q, but waits for nothing", ErrSuspended)), nil
 	case failed && len(w.resets) > 0:
 		return verdict, &pb.CompleteRequest{Mode: pb.CompleteMode_COMPLETE_MODE_BURY, Steps: w.resets}
-	case verdict.outcome == Done && w.unread() != nil:
-		if unread := *w.unread(); unread > 0 && !w.serverKeepsUnread() {
-			w.warn(warnings.MessagesUnread, "Job %v has left %d messages unread.", w.job.ID, unread)
+	case verdict.outcome == Done && w.checksMessagesAtEnd():
+		unread := cmp.Or(w.unread(), new(uint32))
+		if *unread > 0 && !w.serverKeepsUnread() {
+			w.warn(warnings.MessagesUnread, "Job %v has left %d messages unread.", w.job.ID, *unread)
 		}
 		return verdict, &pb.CompleteRequest{
-			SeenSteps: uint32(w.rows.count), UnreadMessages: w.unread(), UnreadRows: w.unreadRows(),
+			SeenSteps: uint32(w.rows.count), UnreadMessages: unread, UnreadRows: w.unreadRows(),
 		}
 	}
 	return verdict, nil

@@ -31,6 +31,7 @@ export class JobRows implements StepKeeper {
       clockMicros: logMicros,
       allowsWaits,
       allowsUnreadRows: message.allowsUnreadRows ?? false,
+      hasKey: Boolean(message.dedupKey),
       resendsChildren,
     };
   }

@@ -35,7 +35,8 @@ class Paths:
         for patch, index in history.patches.items():
             if patch in self._names.used or self._has_reached_follower(index):
                 continue
-            rows = [history.reached.get(step, math.inf)] if step else []
+            is_earlier = not step or step.partition("[")[0] in self._names_before(index)
+            rows = [] if is_earlier else [history.reached.get(step, math.inf)]
             rows += self._first_rows([*waits, *filter(_is_unstarted, self._run.live)])
             # A kick may repeat work that precedes the patch.
             if is_end or max(rows, default=0) > index:
@@ -54,8 +55,13 @@ class Paths:
                 names = (step.removesuffix(history.suffix) for step in steps)
                 yield min((history.reached.get(name, math.inf) for name in names), default=0)
 
+    def _names_before(self, index: int) -> list[str]:
+        notes = self._history.rows[index + 1 : index + 2]
+        is_there = notes and notes[0].kind == kinds.NOTE and notes[0].name == BEFORE_PATCH
+        return notes[0].result.value.decode(errors="replace").split("\n") if is_there else []
+
     def _has_reached_follower(self, index: int) -> bool:
-        earlier: set[str] = set()
+        earlier: set[str] = set()  # of later patches too
         for row in itertools.islice(self._history.rows, index + 1, None):
             name = self._history.name_in(row)
             if name and not name.startswith(PATCHED) and name.partition("[")[0] not in earlier:
@@ -78,7 +84,7 @@ class Paths:
             for name, wait in self._names.used.items()
             if name not in self._history.reached
             and not name.startswith(PATCHED)
-            and not isinstance(wait, Receive)
+            and not (isinstance(wait, Receive) and wait.limit is None)
             and not (isinstance(wait, Calls) and not wait.unsent)
         )
         if names := list(dict.fromkeys(unstored))[-_EARLIER_NAMES_MAX:]:

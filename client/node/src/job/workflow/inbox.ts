@@ -140,11 +140,11 @@ export class Inbox {
     return isUsed ? this.unread().length : undefined;
   }
 
-  /** For a restart or a finish. Undefined: as above. */
+  /** For a restart or a finish. Undefined: the server need not look for messages. */
   report(): Unread | undefined {
-    const unreadMessages = this.unreadCount;
+    const { allowsUnreadRows, hasKey } = this.run.history.state;
+    const unreadMessages = this.unreadCount ?? (allowsUnreadRows && hasKey ? 0 : undefined);
     if (unreadMessages === undefined) return undefined;
-    const { allowsUnreadRows } = this.run.history.state;
     return { unreadMessages, ...(allowsUnreadRows && { unreadRows: this.unread() }) };
   }
 

@@ -17,6 +17,8 @@ export interface StepState {
   readonly allowsWaits: boolean;
   /** The server carries over the unread messages that a restart or a finish names. */
   readonly allowsUnreadRows: boolean;
+  /** Then a message with `orEnqueue` may come, although the handler has asked for none. */
+  readonly hasKey: boolean;
   /** The next suspension must list the open children again. */
   readonly resendsChildren: boolean;
 }

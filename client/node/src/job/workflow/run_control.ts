@@ -142,7 +142,7 @@ export class RunControl implements HandleOwner {
     if (unasked !== undefined) return this.threw(unasked.failure()?.error);
     this.reactions.warnOfStrayRepeats();
     // If a message has arrived meanwhile, the server has the job replayed.
-    const mayReplay = this.restart !== undefined || this.outgoing.inbox.unreadCount !== undefined;
+    const mayReplay = this.restart !== undefined || this.outgoing.inbox.report() !== undefined;
     if (mayReplay && this.outgoing.errors.size > 0) await this.save([]);
     const unread = (run.job.unread = this.outgoing.inbox.report());
     warnIfLeftPath(run, { hasEnded: true });

@@ -327,7 +327,7 @@ final class Workflow {
       failures.storeHandled();
       failures.resetFatalTimeouts();
     } else if (suspended ? life.isRestarting() || new Outgoing(this).loneSleep() != null
-        : rows.inbox.isUsed()) {
+        : checksMessagesAtEnd()) {
       failures.storeAll(); // The server ignores these requests if a message has arrived.
     } else {
       return false;
@@ -366,9 +366,16 @@ final class Workflow {
       job.warn(WarningKind.MESSAGES_UNREAD,
           "Job " + job.id() + " has left " + rows.inbox.unread() + " messages unread.");
     }
-    var check = rows.inbox.report(CompleteRequest.newBuilder().setSeenSteps(rows.count));
+    var check = CompleteRequest.newBuilder().setSeenSteps(rows.count)
+        .setUnreadMessages(rows.inbox.unread());
     check.addAllUnreadRows(namesRows ? rows.inbox.unreadRows() : List.of());
-    return rows.inbox.isUsed() ? plain.sentAs(check.build()) : plain;
+    return checksMessagesAtEnd() ? plain.sentAs(check.build()) : plain;
+  }
+
+  /** A message with orEnqueue may come for a key although the handler has asked for none. */
+  private boolean checksMessagesAtEnd() {
+    return rows.inbox.isUsed() || rows.count > 0 && job.info().getAllowsUnreadRows()
+        && !job.info().getDedupKey().isEmpty();
   }
 
   private static RuntimeException dropped() {
