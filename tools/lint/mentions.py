@@ -31,6 +31,7 @@ _FOREIGN = {
     "CurlClient", "AWS_ENDPOINT_URL_SQS", "save-dev", "save-optional", "sys_platform", "entrypoint",
     "Next.js", "Node.js", "wildcards", "TransactionTestCase",
     "LoadCredential", "CREDENTIALS_DIRECTORY", "tpm2-device", "StorageClass",
+    "RestClient", "RestTemplate", "WebClient",
     # Traefik and Envoy.
     "HostSNI(", "PathPrefix", "PathPrefix(", "DownstreamTlsContext", "HttpConnectionManager",
     "HttpProtocolOptions", "TcpProxy", "UpstreamTlsContext",

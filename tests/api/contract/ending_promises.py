@@ -108,7 +108,7 @@ class Endings(child_promises.ChildContract):
         self.reserve_none()
         self.assertEqual(self.find(job_id=failed.id, with_finished=True).end.outcome, FAILED)
 
-    @promise("KickJobsRequest.steps", "A name that has never failed is rejected.")
+    @promise("KickJobsRequest.steps", "Any other name that has never failed is rejected.")
     def test_a_kick_resets_only_a_step_that_is_failed(self) -> None:
         job = self.running()
         self.give_up(job, value("flight"), row("ERROR", "hotel"))

@@ -50,8 +50,8 @@ void InboxOwner::BeginRound() {
 void InboxOwner::SendSome(uint64_t count, const Then& then) {
   if (count == 0) return then();
   const bool repeats = mails_ > 3 && random_.Chance(1, 4);
-  const Mail mail = {.id = absl::StrCat(repeats ? mails_ - random_.Below(3) : ++mails_),
-                     .has_or_enqueue = job_ == JobId() || random_.Chance(3, 4)};
+  const InboxMail mail = {.id = absl::StrCat(repeats ? mails_ - random_.Below(3) : ++mails_),
+                          .has_or_enqueue = job_ == JobId() || random_.Chance(3, 4)};
   SendCommand send = {.queue = queue_, .key = kInboxKey};
   send.step = Keep(EncodeStep({.kind = StepKind::kMessage, .name = "m", .message_id = mail.id}));
   if (mail.has_or_enqueue) {
@@ -66,7 +66,7 @@ void InboxOwner::SendSome(uint64_t count, const Then& then) {
   });
 }
 
-void InboxOwner::NoteSent(const Mail& mail, const Outcome& outcome) {
+void InboxOwner::NoteSent(const InboxMail& mail, const Outcome& outcome) {
   const ItemOutcome item = outcome.items.empty() ? ItemOutcome() : outcome.items.front();
   const bool starts = job_ == JobId();
   client_.Expect(
@@ -128,7 +128,7 @@ void InboxOwner::RunHandler() {
     found.emplace_back(step.message_id);
     unread_rows_.push_back(row);
   }
-  if (!client_.Expect(std::ranges::equal(found, unread_, {}, {}, &Mail::id), kInboxIsKept,
+  if (!client_.Expect(std::ranges::equal(found, unread_, {}, {}, &InboxMail::id), kInboxIsKept,
                       absl::StrCat("job ", job_.value(), " has ", absl::StrJoin(found, " ")))) {
     return;
   }
@@ -168,7 +168,7 @@ void InboxOwner::Restart(size_t received) {
                        .received_ids = {received_ids_.begin(), received_ids_.end()}}));
   EndRun({.mode = CompleteMode::kSuspend, .steps = {restart}}, received, [=, this](const Outcome&) {
     unread_.erase(unread_.begin(), unread_.begin() + static_cast<ptrdiff_t>(received));
-    for (Mail& mail : unread_) mail.has_started_job &= received == 0;
+    for (InboxMail& mail : unread_) mail.has_started_job &= received == 0;
     BeginRound();
   });
 }
@@ -184,11 +184,12 @@ void InboxOwner::Finish(size_t received) {
 
 void InboxOwner::NoteFinished(size_t received, const Outcome& outcome) {
   unread_.erase(unread_.begin(), unread_.begin() + static_cast<ptrdiff_t>(received));
-  const size_t dropped = std::erase_if(unread_, [this](const Mail& mail) {
+  const size_t dropped = std::erase_if(unread_, [this](const InboxMail& mail) {
     return !mail.has_or_enqueue && known_ids_.erase(mail.id) != 0;
   });
   const bool goes_on =
-      !unread_.empty() && (received != 0 || !std::ranges::all_of(unread_, &Mail::has_started_job));
+      !unread_.empty() &&
+      (received != 0 || !std::ranges::all_of(unread_, &InboxMail::has_started_job));
   const bool has_successor = outcome.items.size() == 2 && outcome.items[1].job != JobId() &&
                              outcome.items[1].code == OutcomeCode::kOk;
   const std::string name = absl::StrCat("job ", job_.value());
@@ -198,7 +199,7 @@ void InboxOwner::NoteFinished(size_t received, const Outcome& outcome) {
                  "dropped messages are reported", name);
   if (!has_successor) return Forget();
   job_ = outcome.items[1].job;
-  for (Mail& mail : unread_) mail.has_started_job = true;
+  for (InboxMail& mail : unread_) mail.has_started_job = true;
 }
 
 void InboxOwner::Bury() {

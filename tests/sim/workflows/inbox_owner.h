@@ -36,7 +36,7 @@ class InboxOwner {
 
  private:
   using Then = std::function<void()>;
-  struct Mail {
+  struct InboxMail {
     std::string id;
     bool has_or_enqueue = false;
     bool has_started_job = false;
@@ -44,7 +44,7 @@ class InboxOwner {
 
   void BeginRound();
   void SendSome(uint64_t count, const Then& then);
-  void NoteSent(const Mail& mail, const Outcome& outcome);
+  void NoteSent(const InboxMail& mail, const Outcome& outcome);
   void Reserve();
   void ReadRows(const Then& then);
   void RunHandler();
@@ -72,7 +72,7 @@ class InboxOwner {
 
   // The model.
   JobId job_ = {};  // 0: the key is free
-  std::vector<Mail> unread_;
+  std::vector<InboxMail> unread_;
   std::set<std::string> known_ids_;
 
   // The current run.
