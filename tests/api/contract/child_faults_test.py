@@ -115,6 +115,7 @@ class ChildFaults(unittest.TestCase):
             child = caller.take("children")
             caller.call("Touch", leases=[child.lease], lease={"seconds": 500_000})
             caller.call("DeleteJobs", job_ids=[root.id], cancel_reserved=True)
+            caller.call("Release", leases=[root.lease])  # its own handler has stopped
             return root
 
         kicked, root = abort(), abort()

@@ -171,8 +171,11 @@ def _versions(seed: int, hour: int) -> str:
     """Odd waves remove the call of a finished patch. Even ones deploy it and roll it back."""
     if seed % 2:
         return "2" if hour < 3 else "3"
-    choices = ("1", "2", "12") if hour < _TROUBLED_HOURS else ("2",)
-    return random.Random(f"{seed} {hour}").choice(choices)
+    if hour >= _TROUBLED_HOURS:
+        return "2"
+    # A replay after an hour's sleep usually meets the other version.
+    is_mixed = random.Random(f"{seed} {hour}").random() < 0.25
+    return "12" if is_mixed else "21"[(hour + seed // 2) % 2]
 
 
 def _play(trial: TimedTrial, wave: int, lives: Sequence[_Life]) -> None:
@@ -229,9 +232,9 @@ def check(holdfast: str, command: Command, seeds: range) -> None:
 
 
 def check_old_release_fails(old_server: str, old: Command) -> None:
-    kinds = find_faults(old_server, [old], range(120)).kinds
+    kinds = find_faults(old_server, [old], range(400)).kinds
     assert kinds.keys() >= {"Patch", "Cancel", "Inbox"}, f"0.4.0 has only these faults: {kinds}"
-    print(f"on 0.4.0, these of 120 lives have faults: {dict(kinds)}", flush=True)
+    print(f"on 0.4.0, these of 400 lives have faults: {dict(kinds)}", flush=True)
 
 
 def check_with_old_worker(holdfast: str, old: Command, new: Command) -> None:
