@@ -232,9 +232,11 @@ def check(holdfast: str, command: Command, seeds: range) -> None:
 
 
 def check_old_release_fails(old_server: str, old: Command) -> None:
-    kinds = find_faults(old_server, [old], range(400)).kinds
+    # Few patches meet a rollback at the moment that matters, so they get most of the seeds.
+    kinds = find_faults(old_server, [old], range(160), (_Patch,)).kinds
+    kinds += find_faults(old_server, [old], range(60), (_Error, _Cancel, _Inbox)).kinds
     assert kinds.keys() >= {"Patch", "Cancel", "Inbox"}, f"0.4.0 has only these faults: {kinds}"
-    print(f"on 0.4.0, these of 400 lives have faults: {dict(kinds)}", flush=True)
+    print(f"on 0.4.0, these of 220 lives have faults: {dict(kinds)}", flush=True)
 
 
 def check_with_old_worker(holdfast: str, old: Command, new: Command) -> None:
