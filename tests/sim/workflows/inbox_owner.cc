@@ -74,6 +74,7 @@ void InboxOwner::NoteSent(const InboxMail& mail, const Outcome& outcome) {
       kKeyNamesJob,
       absl::StrCat("a message for job ", job_.value(), " went to ", item.job.value()));
   job_ = item.job;
+  ++client_.stats().acknowledged;
   if (known_ids_.insert(mail.id).second) unread_.push_back({mail.id, mail.has_or_enqueue, starts});
 }
 
