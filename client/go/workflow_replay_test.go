@@ -275,7 +275,7 @@ func TestCallCanBeAnsweredDuringTheNextStep(t *testing.T) {
 
 func TestRestartKeepsUnreadMessagesAndChangesStepKeys(t *testing.T) {
 	f := startFlows(t)
-	keep := []holdfast.JobOption{holdfast.KeepFinished(day)}
+	keep := []holdfast.JobOption{holdfast.KeepFinished(30 * day)} // The successor runs for a day.
 	send := func(item string) holdfast.Sent {
 		return must(f.hf.Send(f.ctx, holdfast.Message{
 			Queue: "q", DedupKey: "cart", Name: "item", Data: item, ID: item,

@@ -10,7 +10,7 @@ from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
 from tests.harness import overlap
 from tests.harness.process import temporary_folder
-from tests.harness.wait import wait_until
+from tests.harness.wait import Failed, wait_until
 
 HOLDFAST = sys.argv.pop(1)
 
@@ -115,7 +115,8 @@ class ChildFaults(unittest.TestCase):
             child = caller.take("children")
             caller.call("Touch", leases=[child.lease], lease={"seconds": 500_000})
             caller.call("DeleteJobs", job_ids=[root.id], cancel_reserved=True)
-            caller.call("Release", leases=[root.lease])  # its own handler has stopped
+            with self.assertRaisesRegex(Failed, "JOB_NOT_FOUND"):  # this ends the cancelled job
+                caller.call("Release", leases=[root.lease])
             return root
 
         kicked, root = abort(), abort()

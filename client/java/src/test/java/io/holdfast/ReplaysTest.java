@@ -313,7 +313,7 @@ class ReplaysTest extends WithWorkflow {
   void restartKeepsUnreadMessagesAndChangesStepKeys() {
     hf.cancelJob(root);
     Function<String, JobMessage.Sent> send = item -> hf.send(JobMessage.of("item", item).id(item)
-        .to("root", "cart").orEnqueue(NewJob.of("").keepFinished(DAYS)));
+        .to("root", "cart").orEnqueue(NewJob.of("").keepFinished(DAYS.multipliedBy(10))));
     Supplier<WorkerBuilder> cart = () -> worker(job -> {
       try {
         String item = job.receive("item", String.class, DAYS).result();
