@@ -50,7 +50,7 @@ class LeftOut:
         self.__on_read(self.__path)
 
     vars().update(dict.fromkeys((f"__{name}__" for name in _USES.split()), _use))
-    __class__ = property(_use)  # type: ignore[assignment]  # isinstance() reads it
+    __class__ = property(_use)  # isinstance() reads it
 
     def __bool__(self) -> bool:
         return bool(self.__known[_IS_TRUE]) if _IS_TRUE in self.__known else self._use()

@@ -86,7 +86,8 @@ def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
         if _is_scalar(name) and _is_scalar(value) and not (value and _SENSITIVE.search(name))
     ]
     fields, message, args = dict(kept[:_FIELDS_MAX]), message_of(error), list(error.args)
-    facts = {"type": _name_of(type(error)), "message": message[:_MESSAGE_MAX], "fields": fields}
+    facts: dict[str, Any] = {"type": _name_of(type(error)), "message": message[:_MESSAGE_MAX]}
+    facts["fields"] = fields
     left_out = {name: value for name, value in own.items() if name not in fields}
     has_args = args == [message] if all(type(one) is str for one in args) else False
     if not has_args and len(args) <= _FIELDS_MAX:
@@ -144,7 +145,7 @@ def rebuild(facts: dict[str, Any], on_read: Callable[[str], NoReturn]) -> tuple[
     on_read: is called when the handler uses a part that was left out.
     """
     known = find_class(facts["type"])
-    kinds = [known] if known else _search_classes(facts["type"])
+    kinds: list[Any] = [known] if known else _search_classes(facts["type"])
     with contextlib.suppress(Exception):  # There is no such class, or it needs its constructor.
         kind = _printable(kinds[-1]) if _prints_missing_part(kinds[-1], facts) else kinds[-1]
         error = _instance(kind, facts, on_read)
