@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/warnings"
@@ -98,11 +99,12 @@ func (a *attempt) counts() *pb.Job {
 }
 
 // delaysCleanup reports whether the end of the lease would start the job's cleanup beside a step.
-func (a *attempt) delaysCleanup() bool {
+// A step that hangs holds the cleanup back only until the handler's timeout.
+func (a *attempt) delaysCleanup(timeout time.Time) bool {
 	a.flow.mu.Lock()
 	defer a.flow.mu.Unlock()
 	return a.lease.cancelRequested.Load() && a.lease.loss.Load() == nil &&
-		a.flow.running > 0 && a.flow.rows.hasCleanup
+		a.flow.running > 0 && a.flow.rows.hasCleanup && time.Now().Before(timeout)
 }
 
 // isLast reports whether a failure is known to end the job's retries.

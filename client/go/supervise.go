@@ -65,7 +65,7 @@ func (s *supervision) Ring() {
 		select {
 		case err = <-s.ended:
 		case <-s.limited.Done():
-			err = s.place.w.awaitCancelled(s.task, context.Cause(&s.limited), s.ended)
+			err = s.place.w.awaitCancelled(&s.limited, s.task, s.ended)
 		}
 		s.then(s.judge(err))
 	}()
@@ -92,7 +92,8 @@ func (s *supervision) judge(err error) Verdict {
 }
 
 // awaitCancelled returns the handler's error, or abandons the handler after its grace.
-func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
+func (w *Worker) awaitCancelled(limited context.Context, t task, ended <-chan error) error {
+	cause := context.Cause(limited)
 	if errors.Is(cause, ErrStopping) {
 		return <-ended // The job stays leased, so that no second copy runs beside this one.
 	}
@@ -101,12 +102,13 @@ func (w *Worker) awaitCancelled(t task, cause error, ended <-chan error) error {
 		return err
 	case <-time.After(w.options.Grace):
 	}
-	if a, isSingle := t.(*attempt); isSingle && a.delaysCleanup() {
+	timeout, _ := limited.Deadline()
+	if a, isSingle := t.(*attempt); isSingle && a.delaysCleanup(timeout) {
 		t.warn("the job's cleanup waits for a step that ignores its context")
-		for a.delaysCleanup() {
+		for a.delaysCleanup(timeout) {
 			time.Sleep(watchAfter)
 		}
-		return w.awaitCancelled(t, cause, ended)
+		return w.awaitCancelled(limited, t, ended)
 	}
 	t.warn("abandoned a handler that ignores its context", "cause", cause)
 	if total := w.addAbandoned(1); total > max(abandonedMax, int(w.pools.slots.Load())) {

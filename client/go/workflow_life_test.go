@@ -157,3 +157,22 @@ func TestCleanupWaitsForAStepBeyondTheGrace(t *testing.T) {
 	f.drain()
 	equal(t, f.runs["clean"], 1)
 }
+
+// A step that hung once kept its slot and its lease forever, and the cleanup never ran.
+func TestCleanupWaitsForAStepOnlyUntilTheTimeout(t *testing.T) {
+	f := startFlows(t)
+	log := f.logged()
+	f.options.Grace, f.options.Timeout = time.Millisecond, 2*time.Second
+	on(f, "clean", func(context.Context, *intJob) (int, error) { return 0, nil })
+	on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+		is(t, holdfast.OnAbort(ctx, job, "clean", 1), nil)
+		return holdfast.Step(ctx, job, "create", func(context.Context) (int, error) {
+			is(t, f.hf.CancelJob(f.ctx, job.ID), nil)
+			<-f.ctx.Done()
+			return 0, nil
+		})
+	})
+	f.root(1)
+	f.drain()
+	equal(t, []int{f.runs["clean"], log.count("abandoned a handler")}, []int{1, 1})
+}
