@@ -61,6 +61,34 @@ func TestReplayedErrorThatLeadsElsewhereBuriesTheJob(t *testing.T) {
 	}
 }
 
+// A restart once hid the wrong path, and a snooze or retry for another reason buried the job.
+func TestEndOfAReplayAfterAnIncompleteError(t *testing.T) {
+	t.Parallel()
+	for end, buried := range map[string]int{"restart": 1, "retry step": 1, "retry": 0, "snooze": 0} {
+		t.Run(end, func(t *testing.T) {
+			f := startFlows(t)
+			on(f, "q", func(ctx context.Context, job *intJob) (int, error) {
+				err := f.failWith(ctx, job, &bankError{402, "hunter2", errDeclined})
+				switch {
+				case f.count("run") != 2:
+					return 0, errors.Join(f.act(ctx, job, "wallet", 0), holdfast.Sleep(ctx, job, day))
+				case end == "restart":
+					return 0, holdfast.Restart(ctx, job, 2)
+				case end == "retry step":
+					return 0, holdfast.Retry(err)
+				case end == "retry":
+					return 0, holdfast.Retry(errors.New("the database is down"))
+				}
+				return 0, holdfast.Snooze(day)
+			})
+			f.root(1)
+			ended := f.drain()
+			equal(t, []int{ended.Buried, ended.Done}, []int{buried, 1 - buried})
+			equal(t, []int{f.runs["card"], f.runs["wallet"]}, []int{1, 1})
+		})
+	}
+}
+
 func TestReplayedErrorKeepsItsStatusButNoHeaders(t *testing.T) {
 	f := startFlows(t)
 	response := &http.Response{StatusCode: 403, Header: http.Header{"Key": {"hunter2"}}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -73,10 +74,17 @@ func (w *workflow) mark() error {
 
 // leftOver returns err, or else why a layer that has returned nil is not done.
 func (w *workflow) leftOver(err error, since runPoint) error {
+	// A retry or snooze puts off the check of all errors but its causes, whose steps it would repeat.
+	verdict := verdictOf(err)
+	putsOff := verdict.isExplicit() && (verdict.outcome == Failed || verdict.outcome == Snoozed)
+	var causes []*seenFailure
+	if putsOff {
+		causes = w.causesOf(err, since)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range w.failures[min(since.failures, len(w.failures)):] {
-		if f.next == "" && w.stopped() == nil {
+		if f.next == "" && w.stopped() == nil && (!putsOff || slices.Contains(causes, f)) {
 			w.checkPath(f)
 		}
 	}
@@ -90,6 +98,14 @@ func (w *workflow) leftOver(err error, since runPoint) error {
 
 // finishCalls returns nil if the handler leaves no wait and no failure behind. The caller holds mu.
 func (w *workflow) finishCalls() error {
+	for _, f := range w.failures { // An incomplete error may have led the handler to a restart.
+		if f.next == "" {
+			w.checkPath(f)
+		}
+	}
+	if w.fatal != nil {
+		return w.stopped()
+	}
 	if w.branches.line.held > 0 && w.check.branchEnded {
 		w.warn(warnings.ReplayMayDiffer, "The handler ended after only some of its goroutines.")
 	}
