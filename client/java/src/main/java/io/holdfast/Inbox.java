@@ -17,6 +17,8 @@ final class Inbox {
     final Step row;
     final Position at;
     boolean taken;
+    /** Whether a run has taken it and then thrown a skip, which gives it back for another run. */
+    boolean skipped;
 
     Item(Step row, Position at) {
       this.row = row;

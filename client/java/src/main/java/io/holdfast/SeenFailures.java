@@ -32,6 +32,11 @@ final class SeenFailures {
       return new FailedRun(error, Failures.message(error), Failures.chain(error, CAUSES_MAX),
           Futures.unwrap(Futures.unwrap(error)) instanceof ChildFailedException);
     }
+
+    boolean isRetryOrSnooze() {
+      return error instanceof Verdict verdict
+          && (verdict.ending == Ending.FAILED || verdict.ending == Ending.RETURNED);
+    }
   }
 
   /** One failure, which the thread that creates this object receives. */
@@ -153,9 +158,15 @@ final class SeenFailures {
     return CallSites.probe.continues(one.place);
   }
 
-  /** The handler or a middleware has ended. */
-  void checkPaths(Workflow.Point since) {
-    after(since).stream().filter(one -> one.stored && one.next.isEmpty()).forEach(this::checkPath);
+  /** The handler or a middleware returns or restarts. */
+  void checkPaths() {
+    seen.stream().filter(one -> one.stored && one.next.isEmpty()).forEach(this::checkPath);
+  }
+
+  /** A retry or snooze puts off the check of all errors but its causes, which it would repeat. */
+  void checkPaths(FailedRun end, Workflow.Point since) {
+    after(since).stream().filter(one -> one.stored && one.next.isEmpty())
+        .filter(one -> !end.isRetryOrSnooze() || isCause(one, end, true)).forEach(this::checkPath);
   }
 
   void storeAll() {
@@ -171,9 +182,8 @@ final class SeenFailures {
     workflow.calls().forEach(call -> call.failures().forEach(f -> failedCalls.put(f.step(), call)));
     List<Seen> own = after(since);
     // A step's own verdict that the handler passes on is not the handler's decision.
-    boolean retries = end.error instanceof Verdict verdict
-        && (verdict.ending == Ending.FAILED || verdict.ending == Ending.RETURNED)
-        && own.stream().noneMatch(one -> one.error == verdict);
+    boolean retries =
+        end.isRetryOrSnooze() && own.stream().noneMatch(one -> one.error == end.error);
     List<Seen> causes = own.stream().filter(one -> isCause(one, end, retries)).toList();
     Seen undone = causes.stream().filter(one -> !retries && isActedOn(one) && followsSuccess(one))
         .filter(one -> one.receive == null).findFirst().orElse(null);

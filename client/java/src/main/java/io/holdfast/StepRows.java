@@ -141,7 +141,12 @@ final class StepRows {
     switch (row.getKind()) {
       case STEP_KIND_CALL, STEP_KIND_END, STEP_KIND_TIMER, STEP_KIND_MESSAGE, STEP_KIND_VALUE ->
           add(row);
-      default -> skip(row);
+      default -> {
+        if (row.getReceivedIdsCount() > 0) { // Only the server adds such a row during a run.
+          fold(row);
+        }
+        skip(row);
+      }
     }
   }
 

@@ -228,7 +228,7 @@ final class Workflow {
   Throwable threw(Throwable error, Point since) {
     var end = SeenFailures.FailedRun.of(error);
     synchronized (this) {
-      failures.checkPaths(since);
+      failures.checkPaths(end, since);
       if (end.buries() && allowsWaits && !isMarked()
           && calls().anyMatch(call -> call.counts() && call.open() > 0)) {
         // It waits for the other calls, so that one kick can repeat all that fail.
@@ -238,6 +238,9 @@ final class Workflow {
       }
       checkMark();
       Throwable decided = failures.judge(end, since);
+      if (Verdicts.isSkip(decided)) {
+        rows.inbox.items.forEach(item -> item.skipped |= item.taken);
+      }
       List<Awaitable> later = events.subList(Math.min(since.events, events.size()), events.size());
       for (Awaitable event : later) {
         event.dropped = true;
@@ -258,7 +261,6 @@ final class Workflow {
       replayCheck.checkRace("returned");
     }
     awaitSteps();
-    failures.checkPaths(Point.START);
     checkMark();
     if (!job.isCancelled()) { // A cancelled handler may have given up.
       finishCalls();
@@ -267,6 +269,8 @@ final class Workflow {
 
   /** Returns only if the handler leaves no wait and no failure behind. */
   synchronized void finishCalls() {
+    failures.checkPaths();
+    checkMark();
     if (!branches.waits.isEmpty()) {
       warn(WarningKind.BRANCH_OUT_OF_STEP, branches.waits.get(0).name, "is still awaited");
       suspend();
@@ -361,6 +365,7 @@ final class Workflow {
   /** Adds the check for messages that have arrived meanwhile. */
   synchronized Outcome done(Outcome plain) {
     job.settler.rowCache.take(job.id());
+    rows.inbox.items.forEach(item -> item.taken |= item.skipped);
     boolean namesRows = job.info().getAllowsUnreadRows(); // The server then gives the warning.
     if (!namesRows && rows.inbox.unread() > 0) {
       job.warn(WarningKind.MESSAGES_UNREAD,

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.holdfast.v1.StepKind;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -37,6 +38,31 @@ class WorkflowEndsTest extends WithWorkflow {
     });
     assertEquals(List.of("a true", "b true", "c true"), ran.stream().distinct().toList());
     assertEquals(0, hf.getQueue("root").getCounts().getBuried());
+  }
+
+  /** A skip once counted its received messages as unread, so a successor got them again. */
+  @Test
+  void skipPassesOnOnlyTheUnreadMessages() {
+    hf.cancelJob(root);
+    List.of("a", "b", "c").forEach(this::send);
+    drain(job -> {
+      String item = job.receive("item", String.class).result();
+      job.step("add", () -> ran.add(item));
+      throw Verdict.skip();
+    });
+    assertEquals(List.of("a", "b", "c"), ran);
+  }
+
+  /** A job that has taken the key gets these rows at any time. A run once ignored their ids. */
+  @Test
+  void idsOfAPredecessorCountInTheRunDuringWhichTheyArrive() {
+    var rows = new StepRows();
+    rows.catchUp(StepRows.row(StepKind.STEP_KIND_NOTE, "predecessor").addReceivedIds("a").build());
+    for (String id : List.of("b", "a")) {
+      rows.catchUp(StepRows.row(StepKind.STEP_KIND_MESSAGE, "item").setMessageId(id).build());
+    }
+    assertEquals(List.of(1), rows.inbox.unreadRows());
+    assertEquals(List.of("a"), rows.inbox.earlierIds);
   }
 
   @Test
