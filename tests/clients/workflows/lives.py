@@ -170,7 +170,7 @@ class Findings:
 def _versions(seed: int, hour: int) -> str:
     """Odd waves remove the call of a finished patch. Even ones deploy it and roll it back."""
     if seed % 2:
-        return "2" if hour < 3 else "3"
+        return random.Random(f"{seed} {hour}").choice(("2", "23", "3"))
     if hour >= _TROUBLED_HOURS:
         return "2"
     # A replay after an hour's sleep usually meets the other version.

@@ -6,6 +6,7 @@
     StepRunner      runs steps. Caught follows their errors, and those of children
     Journal         sends rows, children and cancels
     Paths           stops a run that skips a patch, and warns of a replaced step
+    Losers          notices a message that only a loser of asyncio.wait has received
     Ending          leaves a Complete without its lease in job._ending, which the worker sends
 
 "The protocol" in docs/reference/workflows.md has the rules that all libraries share.
@@ -14,7 +15,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import threading
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING, Any, Callable, Generic, NoReturn
@@ -24,12 +24,12 @@ from .._model._protocol import messages
 from .._model._steps import Steps
 from .._model._typed_queue import R
 from ._child_calls import Caller, Calls, Order, Succeeded
-from ._outcomes import HandlerCancelled, Retry, Return, Suspended
-from ._results import JSON, Result
-from ._run import Run, running_task, text_row
+from ._outcomes import HandlerCancelled, Retry, Return, Skip, Suspended
+from ._results import Result
+from ._run import Run, running_task
 from ._step_history import TIMEOUT
 from ._step_names import BASE_BYTES_MAX, DuplicateStep, Names, StepMismatch, checked_name
-from ._step_rows import CHOICE, ON_ABORT, ChildFailed, ReceiveTimeout
+from ._step_rows import ON_ABORT, ChildFailed, ReceiveTimeout
 from ._waits import First, Mailbox, Receive, Timer, Wait
 
 if TYPE_CHECKING:
@@ -115,6 +115,7 @@ class Flow:
         mailboxes: dict[str, Mailbox] = {}
         paths = self._paths = parts.Paths(run, self._names, mailboxes)
         self._journal = parts.Journal(run, self._caught, paths)
+        self._losers = parts.Losers(run, self._names, paths)
         self._steps = parts.StepRunner(run, self._caught, self._journal, paths)
         self._ending = parts.Ending(run, self._caught, self._journal, paths, mailboxes)
         self._reentry = parts.Reentry.of(run.watch)
@@ -123,6 +124,8 @@ class Flow:
         self._loop: Any = None  # of the newest scheduler
         self._patches: dict[str, bool] = {}
         self._aborts = 0
+        if run.watch is not None:
+            run.watch.is_workflow = True
 
     def enter(self, method: str) -> None:
         """The handler has called a method of its job."""
@@ -221,11 +224,7 @@ class Flow:
             if (row := run.history.row(name)) is not None:
                 return bool(row.result.value == b"true")
             if name not in self._patches:
-                is_new = self._names.has_caught_up and self._ending.has_reached_receives
-                self._patches[name] = is_new
-                run.pending.append(text_row(CHOICE, name, json.dumps(is_new), JSON))
-                if is_new:
-                    self._paths.note_earlier_names()
+                self._patches[name] = self._paths.decide(name)
             return self._patches[name]
 
     def on_abort(self, follow_up: Any) -> None:
@@ -233,6 +232,7 @@ class Flow:
         with run.lock:
             self._aborts += 1
             self._ending.on_abort = follow_up
+            run.has_cleanup = True
             if self._aborts > run.history.aborts:
                 row = messages.Step(kind=ON_ABORT, name="on_abort", on_abort=follow_up)
                 run.pending.append(row)
@@ -247,6 +247,7 @@ class Flow:
     def restart(self, data: Result | None) -> NoReturn:
         with self.run.lock:
             self._steps.check_committed()
+            self._losers.end(restarts=True)
             self._await_calls()
             self._ending.restart = {"result": data}
             self.run.stop(Suspended)
@@ -280,12 +281,17 @@ class Flow:
         if type(wait) is Succeeded and scheduler.is_alone():
             return self.run.decode(wait.index)
         with self.run.lock:
+            if type(wait) is Receive:
+                self._losers.check(wait)
+                self.run.check("Handle.result")
             wait.enter()
-            if wait.position() is not None and scheduler.is_alone():
+            if is_ready := wait.position() is not None and scheduler.is_alone():
                 wait.take()
-                return self._value(wait)
-        yield from self._steps.wait(scheduler, wait)
+        if not is_ready:
+            yield from self._steps.wait(scheduler, wait)
         with self.run.lock:
+            if type(wait) is Receive:
+                self._losers.received(wait)
             return self._value(wait)
 
     def _value(self, wait: Wait) -> Any:
@@ -311,6 +317,11 @@ class Flow:
         return len(self._names.used)
 
     @property
+    def delays_cleanup(self) -> bool:
+        """Whether a step is running that the job's cleanup must follow."""
+        return self.run.has_cleanup and self.run.running > 0
+
+    @property
     def signal(self) -> Callable[[], BaseException] | None:
         """Creates the exception that ends the run, even if the handler has caught it."""
         return self.run.signal or (Suspended if self.run.blocked else None)
@@ -322,6 +333,7 @@ class Flow:
     def returned(self) -> None:
         """The handler has returned. Raises if a call is unfinished, or has failed unnoticed."""
         with self.run.lock:
+            self._losers.end(restarts=False)
             self._await_calls()
             if self.run.blocked:
                 self._steps.check_committed()
@@ -357,6 +369,10 @@ class Flow:
         with self.run.lock:
             if self.signal is None and not isinstance(error, (Retry, Return)):
                 self._caught.check_end()
+            self._paths.confirm_guess()
+            if self.signal is None and isinstance(error, Skip):
+                self._losers.end(restarts=False)
+                self._ending.note_skip()
             if (signal := self.signal) is not None:
                 return signal()
             if self._reentry is not None:

@@ -71,6 +71,7 @@ class Ending:
         self._caught, self._journal, self._paths = caught, journal, paths
         self._deferred: list[Step] = []
         self._mailboxes = mailboxes
+        self._unread_at_skip: list[int] | None = None
         self.for_all = False
         self.restart: Any = None
         self.on_abort: Any = None
@@ -83,12 +84,11 @@ class Ending:
             self._mailboxes[name] = Mailbox(self._run, name)
         return self._mailboxes[name]
 
-    @property
-    def has_reached_receives(self) -> bool:
-        """Whether this run has begun each receive in which earlier runs waited."""
-        history = self._history
-        has_asked = history.awaited.keys() <= self._mailboxes.keys()
-        return has_asked and history.receives <= self._run.receives
+    def note_skip(self) -> None:
+        """Call it before the Skip makes the run forget its names and its messages."""
+        if self._unread_at_skip is None:
+            self._check_path(None)
+            self._unread_at_skip = self._unread()
 
     def finish(self, error: BaseException | None) -> Steps[BaseException | None]:
         """Sets the job's ending, if it needs one. Returns the error of the attempt."""
@@ -100,10 +100,9 @@ class Ending:
         while self._deferred:
             yield self._deferred.pop()
         request = None
-        if error is not None and run.signal is None and not run.blocked:
-            with run.lock:
-                error, request = self._failure(error)
         with run.lock:
+            if run.signal is None and not run.blocked:
+                error, request = self._judge(error)
             error = self._check_path(error)
         is_suspended = self._is_suspended
         # A message with or_enqueue may come at any time, even if the handler has not asked for one.
@@ -135,9 +134,17 @@ class Ending:
         run = self._run
         return run.signal is Suspended or (run.signal is None and bool(run.blocked))
 
+    def _judge(self, error: BaseException | None) -> tuple[BaseException | None, Any]:
+        """As _failure, except that a patch on trial cannot fail the job."""
+        if patch := self._paths.failed_trial():
+            self._paths.give_up(patch)
+            return error, None
+        return (None, None) if error is None else self._failure(error)
+
     def _check_path(self, error: BaseException | None) -> BaseException | None:
         run = self._run
-        if not self._is_suspended and (error is not None or run.signal is not None):
+        has_failed = error is not None or run.signal is not None or not run.job._ran_to_end
+        if not self._is_suspended and (has_failed or self._unread_at_skip is not None):
             return error
         if patch := self._paths.skipped(waits=run.blocked, is_end=not run.blocked):
             self._paths.give_up(patch)
@@ -192,6 +199,8 @@ class Ending:
         return failures[0], messages.CompleteRequest(mode=COMPLETE_BURY, steps=resets)
 
     def _unread(self) -> list[int]:
+        if self._unread_at_skip is not None:
+            return self._unread_at_skip
         return sorted(i for name in self._history.messages for i in self.mailbox(name).unread)
 
     def _suspension(self) -> Any:

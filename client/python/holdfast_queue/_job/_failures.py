@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import traceback
 from dataclasses import dataclass, field
@@ -67,7 +68,9 @@ def _cut(text: str, kept: slice) -> str:
 def message_of(error: object, depth: int = 0) -> str:
     """Like str(error), with the exceptions inside an ExceptionGroup. Never raises."""
     try:
-        parts = getattr(error, "exceptions", None)
+        # The __getattr__ of urllib's HTTPError would pass the read on to one of its fields.
+        is_group = inspect.getattr_static(error, "exceptions", None) is not None
+        parts: Any = getattr(error, "exceptions", None) if is_group else None
         if type(parts) not in (tuple, list) or not parts or depth == _GROUP_DEPTH_MAX:
             return str(error)
         causes = (

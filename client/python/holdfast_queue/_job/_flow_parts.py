@@ -7,9 +7,20 @@ start, because a handler may be unable to read the library's files.
 from ._caught import Caught, Failure
 from ._endings import Ending
 from ._journal import Journal
+from ._losers import Losers
 from ._paths import Paths
 from ._reentry import Reentry
 from ._scheduler import Scheduler
 from ._step_runner import StepRunner
 
-__all__ = ["Caught", "Ending", "Failure", "Journal", "Paths", "Reentry", "Scheduler", "StepRunner"]
+__all__ = [
+    "Caught",
+    "Ending",
+    "Failure",
+    "Journal",
+    "Losers",
+    "Paths",
+    "Reentry",
+    "Scheduler",
+    "StepRunner",
+]

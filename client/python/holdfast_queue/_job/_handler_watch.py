@@ -23,6 +23,7 @@ from .._model._protocol import PACKAGE
 from .._model._warnings import Warnings
 from ._outcomes import Skip, running_watch
 from ._run import inside_step
+from ._watched_task import WatchedTask
 
 _STANDARD_LIBRARY = os.path.dirname(os.path.dirname(asyncio.__file__)) + os.sep
 # Their functions, such as gather and create_task, create tasks for their caller.
@@ -85,6 +86,7 @@ class HandlerWatch:
         self._share_slots = share_slots
         self.handler: object = None  # while it runs
         self.thread = 0  # on which the handler was called
+        self.is_workflow = False
         self.main_task: Callable[[], asyncio.Task[Any] | None] = _no_task  # that awaits it
         self._tasks: dict[asyncio.Task[Any], tuple[str, int]] = {}  # with their files and lines
         self.loose_enqueue = ""  # the queue of a job that a replay would add again
@@ -94,8 +96,9 @@ class HandlerWatch:
         self._is_done = False
         self._errors: set[weakref.ref[BaseException]] = set()
 
-    def begin(self, handler: object) -> None:
+    def begin(self, handler: object, *, has_steps: bool) -> None:
         """Call it in the handler's context."""
+        self.is_workflow |= has_steps
         self.handler, self.thread = handler, threading.get_ident()
         _current.set(self)
 
@@ -138,11 +141,13 @@ class HandlerWatch:
         if self._is_done:
             self.warn("work_left_running", f"A job reported {what} after its end.")
 
-    def note_task(self, task: asyncio.Task[Any], caller: FrameType | None) -> None:
+    def creator_in_program(self, caller: FrameType | None) -> FrameType | None:
         frame = None if self.handler is None else _creator(caller)
-        if frame is not None and _is_of_program(frame, self.handler):
-            self._tasks[task] = (frame.f_code.co_filename, frame.f_lineno)
-            task.add_done_callback(self._forget)
+        return frame if frame is not None and _is_of_program(frame, self.handler) else None
+
+    def note_task(self, task: asyncio.Task[Any], creator: FrameType) -> None:
+        self._tasks[task] = (creator.f_code.co_filename, creator.f_lineno)
+        task.add_done_callback(self._forget)
 
     def note_wait(self, queue: str) -> None:
         if self.handler is not None and self._share_slots(self._queue, queue):
@@ -198,13 +203,18 @@ class _TaskCreator:
         self._loop = loop
 
     def __call__(self, *arguments: Any, **options: Any) -> asyncio.Task[Any]:
-        # Looked up each time, because tracers may patch the loop's class later.
-        task: asyncio.Task[Any] = type(self._loop).create_task(self._loop, *arguments, **options)
+        loop, watch = self._loop, _current.get()
+        creator = None if watch is None else watch.creator_in_program(sys._getframe().f_back)
+        task: asyncio.Task[Any]
+        if creator and watch and watch.is_workflow and loop.get_task_factory() is None:
+            task = WatchedTask(*arguments, loop=loop, **options)
+        else:  # Looked up each time, because tracers may patch the loop's class later.
+            task = type(loop).create_task(loop, *arguments, **options)
         origin = getattr(task, "_source_traceback", None)
         if origin and origin[-1].filename == __file__:  # Debug mode names the task's creator.
             del origin[-1]
-        if (watch := _current.get()) is not None:
-            watch.note_task(task, sys._getframe().f_back)
+        if creator and watch:
+            watch.note_task(task, creator)
         return task
 
 

@@ -96,6 +96,7 @@ class Job(Generic[J]):
     # The rows that came with it, their offset, the number of all rows, and the log time.
     _handed: tuple[list[Any], int, int, int] | None = None
     _history: History | None = None
+    _ran_to_end = False  # Middleware may also end a job whose handler has failed, or has not run.
     _store: Store | None = None
     _watch: HandlerWatch | None = None
     _allows_waits = False  # The cluster has feature level 8.

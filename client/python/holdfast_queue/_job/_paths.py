@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import bisect
 import itertools
+import json
 import math
 import shlex
 from collections.abc import Collection, Iterable, Iterator
+from typing import Any
 
 from . import _step_rows as kinds
 from ._child_calls import Calls
 from ._outcomes import Bury, Snooze
+from ._results import JSON
 from ._run import Run, text_row
-from ._step_history import BEFORE_PATCH, PATCHED, RECEIVE_COUNT, RECEIVES, SKIPPED
+from ._step_history import BEFORE_PATCH, DOUBTED, PASSED, PATCHED, RECEIVE_COUNT, RECEIVES, SKIPPED
 from ._step_names import Names
 from ._waits import First, Receive, Timer, Wait
 
@@ -28,12 +31,48 @@ class Paths:
     def __init__(self, run: Run, names: Names, asked: Collection[str]) -> None:
         self._run, self._history, self._names, self._asked = run, run.history, names, asked
         self._stored = len(run.history.rows)
+        self._guess = ""  # the first patch that the run has decided while it was behind
+        self._tries_true = False
+        self._noted: set[str] = set()  # the patches that this run has passed without their calls
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether an earlier run has begun something that this one has not reached."""
+        history = self._history
+        has_asked = all(message in self._asked for message in history.awaited)
+        has_received = has_asked and history.receives <= self._run.receives
+        return not (has_received and self._names.has_caught_up)
+
+    @property
+    def needs_check(self) -> bool:
+        return bool(self._history.patches or self._guess)
+
+    def decide(self, patch: str) -> bool:
+        """For a patch without a row. The job may be old, or may have begun without the call."""
+        is_entered = not self.is_behind
+        if not is_entered:
+            self._guess = self._guess or patch
+            self._tries_true = is_entered = self._history.notes.get(DOUBTED) == self._guess
+        self._run.pending.append(_choice(patch, is_entered=is_entered))
+        if is_entered:
+            self._note_earlier_names()
+        return is_entered
+
+    def failed_trial(self) -> str:
+        """For a run that has ended: a patch that was true only on trial, or ""."""
+        self.confirm_guess()
+        return self._guess if self._tries_true else ""
 
     def skipped(self, step: str = "", waits: Iterable[Wait] = (), *, is_end: bool = False) -> str:
         """The patch that forbids this step or these waits, and what starts with them. Or ""."""
         history = self._history
         for patch, index in history.patches.items():
-            if patch in self._names.used or self._has_reached_follower(index):
+            if patch in self._names.used:
+                if patch in history.passed and self.is_behind and self._starts_new(step, waits):
+                    return patch
+                continue
+            if self._has_reached_follower(index):
+                self._note_passed(patch)
                 continue
             is_earlier = not step or step.partition("[")[0] in self._names_before(index)
             rows = [] if is_earlier else [history.reached.get(step, math.inf)]
@@ -41,7 +80,28 @@ class Paths:
             # A kick may repeat work that precedes the patch.
             if is_end or max(rows, default=0) > index:
                 return patch
-        return ""
+        self.confirm_guess()
+        return self._guess
+
+    def confirm_guess(self) -> None:
+        if self._guess and not self.is_behind:
+            self._guess, self._tries_true = "", False
+
+    def has_gone_past(self, index: int) -> bool:
+        """Whether an earlier run has begun something after this row that this one has not."""
+        history, used = self._history, self._names.used
+        is_later = (first > index and name not in used for name, first in history.reached.items())
+        return history.receives > self._run.receives or any(is_later)
+
+    def _starts_new(self, step: str, waits: Iterable[Wait]) -> bool:
+        rows = [self._history.reached.get(step, math.inf)] if step else []
+        rows += self._first_rows([*waits, *filter(_is_unstarted, self._run.live)])
+        return max(rows, default=0) >= self._stored
+
+    def _note_passed(self, patch: str) -> None:
+        if patch not in self._history.passed and patch not in self._noted:
+            self._noted.add(patch)
+            self._run.pending.append(text_row(kinds.NOTE, PASSED, patch))
 
     def _first_rows(self, waits: Iterable[Wait]) -> Iterator[float]:
         history = self._history
@@ -77,7 +137,7 @@ class Paths:
                 return False
         return True
 
-    def note_earlier_names(self) -> None:
+    def _note_earlier_names(self) -> None:
         """The run has entered a patch. These rows will follow it, but old code reaches them too."""
         unstored = (
             name.partition("[")[0]
@@ -93,18 +153,29 @@ class Paths:
     def give_up(self, patch: str) -> None:
         """Makes the run end without anything that its code has begun."""
         run, history, job = self._run, self._history, self._run.job
+        run.pending = [row for row in run.pending if row.kind in _OF_WORK_DONE]
+        if patch == self._guess:
+            doubt = text_row(kinds.NOTE, DOUBTED, patch)
+            run.pending.append(_choice(patch, is_entered=False) if self._tries_true else doubt)
+            run.signal = lambda: Snooze(0)
+            return
+        what = f"the patch {patch.removeprefix(PATCHED)!r}"
+        kick = f"holdfast jobs kick {job.id} --step {shlex.quote(patch)}"
+        if patch in self._names.used:
+            run.signal = lambda: Bury(
+                f"the job has entered {what}, but a worker without it has then taken another path. "
+                f"To continue on that path, run: {kick}"
+            )
+            return
         attempt, _, first = history.notes.get(SKIPPED, "").partition(" ")
         goes_on = attempt == str(job.attempt - 1) and first.isdecimal()
         began = min(int(first), len(history.rows)) if goes_on else len(history.rows)
         age = max(history.now - history.times[began], 0) / 1e6 if began < len(history.rows) else 0
-        run.pending = [row for row in run.pending if row.kind in _OF_WORK_DONE]
         run.pending.append(text_row(kinds.NOTE, SKIPPED, f"{job.attempt} {began}"))
-        what = f"the patch {patch.removeprefix(PATCHED)!r}"
         run.warn("patch_skipped", f"Job {job.id} has entered {what}.")
         why = (
             f"the job has entered {what}, but for an hour no worker has had that code. Deploy it "
-            "and kick the job. To let the present code continue instead, run: "
-            f"holdfast jobs kick {job.id} --step {shlex.quote(patch)}"
+            f"and kick the job. To let the present code continue instead, run: {kick}"
         )
         delay = min(max(age, _DELAY_MIN_S), _DELAY_MAX_S)
         run.signal = lambda: Bury(why) if age >= _BURY_AFTER_S else Snooze(delay)
@@ -128,6 +199,10 @@ class Paths:
                 self._run.warn("replay_left_path", detail)
                 return
             before = max(before, index)
+
+
+def _choice(patch: str, *, is_entered: bool) -> Any:
+    return text_row(kinds.CHOICE, patch, json.dumps(is_entered), JSON)
 
 
 def _is_unstarted(wait: Wait) -> bool:

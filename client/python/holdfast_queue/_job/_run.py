@@ -77,6 +77,7 @@ class Run:
         self.watch = job._watch
         self.signal: Callable[[], BaseException] | None = None
         self.has_ended = self.is_interrupted = self.has_outer_transaction = False
+        self.has_cleanup = False
         self.is_throttled = False
         self.blocked: list[Wait] = []
         self.pending: list[Any] = []

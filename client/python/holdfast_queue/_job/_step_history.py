@@ -17,6 +17,8 @@ RECEIVE_COUNT = "receive_count"  # the note that says how many receives a run ha
 PATCHED = "patched:"  # begins the name of a patch's CHOICE
 BEFORE_PATCH = "before_patch"  # the note with the earlier names whose rows follow that CHOICE
 SKIPPED = "patch_skipped"  # the note of a run that has given its job back
+DOUBTED = "patch_doubted"  # the note that names a patch whose false branch missed stored rows
+PASSED = "patch_passed"  # the note that names a true patch whose call a worker has lacked
 _NAMING = (kinds.VALUE, kinds.SLEEP, kinds.ERROR, kinds.CHOICE, kinds.ATTEMPT)
 _ROW_OVERHEAD_BYTES = 1000
 
@@ -49,6 +51,7 @@ class History:
         self.reached: dict[str, int] = {}  # the handler's names for all that it has begun
         self.awaited: dict[str, int] = {}  # messages; a receive has no row of its own
         self.patches: dict[str, int] = {}  # those that are true
+        self.passed: set[str] = set()
         self.receives = self.aborts = 0
         self.restarts = 0
         self.suffix = ""  # of the stored names of calls
@@ -124,6 +127,8 @@ class History:
             if name == RECEIVES:
                 for message in filter(None, self.notes[name].split("\n")):
                     self.awaited.setdefault(message, index)
+            elif name == PASSED:
+                self.passed.add(self.notes[name])
             elif name == RECEIVE_COUNT and self.notes[name].isdecimal():
                 self.receives = int(self.notes[name])
         elif kind == kinds.MESSAGE and row.message_id not in self.message_ids:
@@ -140,6 +145,7 @@ class History:
             table.pop(name, None)
         self.timers.pop(name + TIMEOUT, None)
         self.patches.pop(name, None)
+        self.passed.discard(name)
         self.closed -= {name, name + TIMEOUT}
         self.failed.discard(name)
         self.checked_data.clear()

@@ -27,6 +27,7 @@ from ._run import Run, inside_step, text_row
 from ._scheduler import Scheduler, off_loop
 from ._step_history import Position
 from ._step_rows import ATTEMPT, ERROR, VALUE, child_failed
+from ._step_threads import Threads
 from ._transactions import Commit, Transactions
 from ._waits import AFTER_ALL, Pause, Turn, Wait
 
@@ -34,7 +35,9 @@ CANCEL_CHECK_S = 0.1
 _PATCH_CHECK_S = 0.01
 
 
-async def _awaited(work: Awaitable[Any]) -> Any:
+async def _awaited(work: Awaitable[Any], threads: Threads | None) -> Any:
+    if threads is not None:
+        threads.watch()
     return await work
 
 
@@ -213,7 +216,8 @@ class StepRunner:
 
         A TaskGroup cancels its other tasks at a suspension, and each replay would repeat the work.
         """
-        task = start_task(_awaited(work))
+        threads = Threads() if self._run.has_cleanup else None
+        task = start_task(_awaited(work, threads))
         was_cancelled = is_deferred = False
         while not task.done():
             try:
@@ -223,6 +227,10 @@ class StepRunner:
             if is_deferred and (not self._run.blocked or self._run.job.cancelled.is_set()):
                 is_deferred = False
                 task.cancel()
+        # A cancel ends the wait for a thread, but not the thread, which the cleanup must follow.
+        while threads is not None and self._run.job.cancelled.is_set() and threads.close():
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.sleep(CANCEL_CHECK_S)
         value, error = outcome_of(task)
         if error is not None:
             raise error
@@ -233,7 +241,7 @@ class StepRunner:
     def _delays_before(self, name: str, scheduler: Scheduler | None = None) -> Iterator[float]:
         """Ends the run if it has skipped a patch, which another branch may yet reach."""
         run, end = self._run, time.monotonic() + BRANCH_GRACE_S
-        while self._history.patches:
+        while self._paths.needs_check:
             with run.lock:
                 run.check("job.step")
                 if not (patch := self._paths.skipped(name)):

@@ -16,6 +16,7 @@ from .._model._protocol import messages
 from ._run import Run, text_row
 from ._step_history import Position
 from ._step_rows import CANCEL, CHOICE, FIRED, TIMER, ReceiveTimeout
+from ._watched_task import serials
 
 AT_ONCE: Position = (0, -1)
 AFTER_ALL: Position = (float("inf"),)
@@ -181,6 +182,7 @@ class Receive(Wait):
     def __init__(self, run: Run, name: str, mailbox: Mailbox, limit: Timer | None) -> None:
         self._run, self.name, self.mailbox, self.limit = run, name, mailbox, limit
         self.taken: int | None = None
+        self.serial = next(serials)
         self._is_over = False
         mailbox.line[self] = None
 

@@ -188,7 +188,7 @@ class Chain:
             _ = self._job.data  # Data that does not fit fails before the handler has any effect.
         _dropped.watch(step.hidden, self._argument if is_handler else None, self._dropped)
         if is_handler and self._watch is not None:
-            self._watch.begin(step.function)
+            self._watch.begin(step.function, has_steps=self._job._history is not None)
         run = () if is_handler else (self._inner(index + 1),)
         try:
             result = step.function(self._argument, *run)
@@ -249,6 +249,8 @@ class Chain:
         if work.errors:
             self._job._note_errors(*work.errors)
             raise decisive(work.errors)
+        if self._is_handler(index):
+            self._job._ran_to_end = True
         if (outcome := as_outcome(result)) is not None:
             if not isinstance(outcome, Skip):
                 raise outcome
@@ -283,10 +285,11 @@ class Chain:
             self._job._note_errors(*self._watch.end())
         error = decisive([error])
         self._raised = type(error).__name__
+        if is_handler := self._is_handler(index):
+            self._job._ran_to_end = isinstance(error, Skip)
         if (flow := self._job._flow) is not None:
             error = flow.raised(error, self._names_before.get(index, 0))
             self._job._note_errors(error)
-        is_handler = self._is_handler(index)
         self._result = None
         self._skipped = isinstance(error, Skip)
         if self._skipped:

@@ -60,6 +60,7 @@ _ABANDONED_MIN = 10
 SETTLE_S = 5.0
 _CLOSING_S = 5.0  # from a SIGTERM to close()
 _UNREAD_STEPS_DELAY_S = 5.0
+_OVERTIME_STEP_S = 1.0
 # Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it.
 _BLOCKED_MAX = 100_000
 
@@ -73,6 +74,7 @@ class Run:
     job: Job
     why: str = ""  # it was interrupted: "stop", "timeout", "cancel" or "lost"
     keeps_slot: bool = False  # although it is abandoned
+    overtime: float = 0.0  # seconds after its grace, for a step that a cleanup must follow
     timer: Callable[[], None] = _no_timer  # cancels the next step of its timeout
 
     def drop_timer(self) -> None:
@@ -348,9 +350,23 @@ class Engine:
             run.why = why
         self._runner.interrupt(run.job)
 
+    def _outlasts_grace(self, run: Run) -> bool:
+        """The end of a cancelled job's lease starts its cleanup, which must follow its steps."""
+        flow, limit = run.job._flow, self._handlers.of(run.job).timeout
+        if run.why != "cancel" or flow is None or not flow.delays_cleanup:
+            return False
+        with self._lock:
+            run.overtime += _OVERTIME_STEP_S
+            if run.job.key not in self._running or (limit and run.overtime > limit):
+                return False
+            run.timer = self._leases.call_later(_OVERTIME_STEP_S, lambda: self._abandon(run))
+        return True
+
     def _abandon(self, run: Run) -> None:
         """Nothing can end a thread, so the worker goes on without it."""
         job = run.job
+        if self._outlasts_grace(run):
+            return
         run.keeps_slot = not self._runner.abandon(job)
         with self._lock:
             if self._running.pop(job.key, None) is None:

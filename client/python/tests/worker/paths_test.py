@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
+import io
 import time
+import urllib.error
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -15,7 +18,7 @@ from node_case import PATIENCE_S, main
 from replay_test import Declined, StepCase, bare_retry
 from warnings_case import Logged
 
-from holdfast_queue import Bury, Item, Job, ReceiveTimeout, RetryPolicy
+from holdfast_queue import Bury, Item, Job, ReceiveTimeout, RetryPolicy, Skip
 from holdfast_queue._job import _caught, _probes, _reentry, _scheduler, _step_runner
 
 
@@ -72,6 +75,74 @@ class PatchesTest(PathCase):
         self.begin(self.new)
         self.deploy(lambda job: job.sleep(1, name="check") or self.step(job, "x"), advance=True)
         self.assertEqual((self.result(), self.logged.codes), ("x", []))
+
+    def test_code_that_still_has_the_call_follows_a_job_that_began_without_it(self) -> None:
+        async def final(job: Job) -> None:
+            await self.step(job, "first")
+            await job.sleep(1, name="check")
+
+        self.begin(final)
+        self.deploy(self.new, advance=True)
+        self.assertEqual((self.result(), self.runs["pay"], self.logged.codes), ("rejected", 0, []))
+
+    def test_a_flag_that_old_code_has_passed_doubles_no_step(self) -> None:
+        def billing(is_new: bool) -> Any:
+            async def root(job: Job) -> None:
+                charge = "charge2" if is_new and job.patched("flag") else "charge"
+                for name in ("reserve", charge):
+                    await self.step(job, name)
+                    await job.sleep(1)
+
+            return root
+
+        self.begin(billing(True))
+        for is_new in (False, True):
+            self.node.advance(1)
+            self.deploy(billing(is_new))
+        self.assertIn(f"kick {self.root} --step patched:flag", self.failure())
+        self.hf.kick_jobs([self.root], steps=["patched:flag"])
+        self.deploy(billing(True), advance=True)
+        self.assertEqual((self.result(), dict(self.runs)), (None, {"reserve": 1, "charge": 1}))
+
+    def test_only_code_with_the_patch_may_skip_the_job(self) -> None:
+        async def skips(job: Job) -> None:
+            await self.new(job)
+            raise Skip
+
+        async def old(job: Job) -> None:
+            await self.step(job, "first")
+            raise Skip
+
+        self.begin(skips)
+        self.node.advance(1)
+        self.deploy(old)
+        self.assertEqual(self.hf.get_job(self.root).state, "delayed")
+        self.deploy(skips, advance=True)
+        self.assertEqual(self.kinds().count("returned"), 1)
+
+    def test_middleware_may_skip_a_job_without_reaching_its_patch(self) -> None:
+        self.begin(self.new)
+        worker = self.worker({"root": self.new}, middleware=[lambda job, run: Skip()])
+        self.node.drain(worker, timeout=PATIENCE_S)
+        self.assertEqual(("returned" in self.kinds(), self.logged.codes), (False, []))
+
+    def test_an_old_job_stays_old_if_the_deployment_also_removes_a_step(self) -> None:
+        async def old(job: Job) -> None:
+            await self.step(job, "removed")
+            await job.sleep(1)
+
+        for branch in (lambda job: self.step(job, "check"), lambda job: job.data["new field"]):
+
+            async def new(job: Job, branch: Any = branch) -> str:
+                if job.patched("check"):
+                    await branch(job)
+                await job.sleep(1)
+                return await self.step(job, "pay")
+
+            self.begin(old)
+            self.deploy(new, advance=True)
+            self.assertEqual((self.result(), self.runs["check"]), ("pay", 0))
+            self.assertNotIn("failed", self.kinds())
 
     def test_a_kick_repeats_a_step_that_precedes_the_patch(self) -> None:
         def root(job: Job) -> str:
@@ -154,6 +225,16 @@ class KeysTest(PathCase):
         self.deploy(self.take_one)
         self.assertEqual((list(self.runs.items()), self.logged.codes), ([*zip("abc", [1] * 3)], []))
 
+    def test_a_raised_skip_does_not_pass_on_what_it_has_received(self) -> None:
+        def root(job: Job) -> None:
+            self.take_one(job)
+            raise Skip
+
+        for data in "abc":
+            self.send(data)
+        self.deploy(root)
+        self.assertEqual(list(self.runs.items()), [*zip("abc", [1] * 3)])
+
     def test_a_message_moves_on_although_the_run_has_asked_for_none(self) -> None:
         def root(job: Job) -> Any:
             if job.data != "first":
@@ -223,6 +304,54 @@ class KeysTest(PathCase):
         self.assertEqual(self.logged.codes, ["steps_near_limit"])
 
 
+class LosersTest(PathCase):
+    """The message comes at second 15, when its receive has lost to a timer."""
+
+    def play(self, then: Any) -> None:
+        async def root(job: Job) -> Any:
+            if job.data:
+                return await self.step(job, await job.receive("m"))
+            loser, timer = map(asyncio.ensure_future, (job.receive("m"), job.timer(10)))
+            await asyncio.wait([loser, timer], return_when=asyncio.FIRST_COMPLETED)
+            await job.sleep(10)
+            return await then(job, loser)
+
+        self.root = self.hf.enqueue(
+            "root", 0, dedup_key="k", dedup_scope="done", keep_finished="30d"
+        )
+        self.deploy(root)
+        self.node.advance(15)
+        self.deploy(root)
+        self.hf.send(queue="root", dedup_key="k", name="m", data="late", or_enqueue=Item(1))
+        self.deploy(root, advance=True)
+
+    def test_the_next_receive_buries_the_job(self) -> None:
+        self.play(lambda job, loser: job.receive("m", timeout=1))
+        self.assertIn("Cancel the losers", self.failure())
+
+    def test_a_restart_buries_the_job(self) -> None:
+        self.play(lambda job, loser: job.restart(1))
+        self.assertIn("Cancel the losers", self.failure())
+
+    def test_a_return_leaves_the_message_to_a_successor(self) -> None:
+        self.play(lambda job, loser: asyncio.sleep(0))
+        self.assertEqual(self.runs["late"], 1)
+
+    def test_a_loser_that_is_read_later_has_received_its_message(self) -> None:
+        async def polls(job: Job, loser: Any) -> Any:
+            return loser.done() and "late"
+
+        async def awaits(job: Job, loser: Any) -> Any:
+            word = await loser
+            with contextlib.suppress(ReceiveTimeout):
+                await job.receive("m", timeout=1)
+            return word
+
+        for then in (polls, awaits):
+            self.play(then)
+            self.assertEqual((self.result(), self.runs["late"]), ("late", 0))
+
+
 class OrdinaryCodeTest(PathCase):
     def test_a_time_in_the_past_ends_at_once(self) -> None:
         self.begin(lambda job: job.sleep(-1) or job.timer(timedelta(days=-1)).result() or "woke")
@@ -259,6 +388,38 @@ class OrdinaryCodeTest(PathCase):
 
         self.start(root)
         self.assertEqual(list(self.runs), ["reserved", "cleanup"])
+
+    def test_a_cleanup_waits_for_the_thread_of_a_step_beyond_the_grace(self) -> None:
+        async def root(job: Job) -> None:
+            def create() -> None:
+                self.hf.cancel_job(job.id)
+                job.cancelled.wait(PATIENCE_S)
+                time.sleep(0.7)
+                self.runs[self.hf.get_job(job.id).state] += 1
+
+            job.on_abort("part", "cleanup")
+            await job.step("create", lambda: asyncio.to_thread(create))
+
+        self.hf.enqueue("root", 0)
+        worker = self.worker({"root": root, "part": self.part})
+        worker.options = dataclasses.replace(worker.options, grace=0.1)
+        self.node.drain(worker, timeout=PATIENCE_S)
+        self.assertEqual(list(self.runs), ["reserved", "cleanup"])
+
+    def test_an_error_of_urllib_can_be_caught(self) -> None:
+        def get() -> None:
+            raise urllib.error.HTTPError("http://host/", 404, "Not Found", {}, io.BytesIO())
+
+        def root(job: Job) -> int:
+            try:
+                job.step("get", get)
+            except urllib.error.HTTPError as error:
+                status = error.code
+            job.sleep(1)
+            return status
+
+        self.start(root)
+        self.assertEqual(self.result(), 404)
 
 
 class ProbesTest(PathCase):
