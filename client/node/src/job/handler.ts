@@ -11,6 +11,7 @@ import { toFunction } from '../model/values';
 import { Unfinished, type Verdict, verdictIn } from '../model/verdicts';
 import { endVerdictWatch, watchVerdicts } from '../model/verdict_watch';
 import { clearInterval } from '../model/real_time';
+import { wrapRaces } from './workflow/race_watch';
 
 /**
  * Its job is done when it has returned before its signal, and the promises in its value have
@@ -104,6 +105,7 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
   // Middleware may call the handler again. That is a new run, unless the job is suspended.
   if (job.suspension !== undefined) return undefined;
   job.forgetRun();
+  wrapRaces();
   const watch = watchForStall(job);
   try {
     let result: unknown;

@@ -75,6 +75,44 @@ test('removing only the call of patched is safe', async (t) => {
   assert.deepEqual([await run(loan(step, 'final')), warnings], ['pay', []]);
 });
 
+test('code that still has the call follows a job that began without it', async (t) => {
+  const { now, run, step, tries, warnings, rows, id } = await start(t);
+  await now(loan(step, 'final'));
+  let isPatched;
+  await run((job) => ((isPatched = job.patched('check')), loan(step, 'new')(job)));
+  assert.deepEqual([isPatched, tries, warnings], [true, ['check', 'pay'], []]);
+  assert.ok((await rows(id)).includes('note patch_doubted'));
+});
+
+test('a flag that old code has passed doubles no step', async (t) => {
+  const { node, hf, id, now, run, step, tries } = await start(t);
+  const billing = (isNew) => async (job) => {
+    const charge = isNew && job.patched('flag') ? 'charge2' : 'charge';
+    for (const name of ['reserve', charge]) await step(job, name).then(() => job.sleep('1m'));
+    return charge;
+  };
+  for (const isNew of [true, false]) await now(billing(isNew)).then(() => node.advance('1m'));
+  assert.match(await now(billing(true)), /^buried .* --step patched:flag$/);
+  await hf.kickJobs([id], { steps: ['patched:flag'] });
+  assert.deepEqual([await run(billing(true)), tries], ['charge', ['reserve', 'charge']]);
+});
+
+for (const [form, branch] of Object.entries({
+  'has a step': (job, step) => step(job, 'check'),
+  'fails for old data': (job) => job.data.new.field,
+})) {
+  test(`an old job stays old if a step was removed, and the patch ${form}`, async (t) => {
+    const { now, run, step, tries } = await start(t);
+    await now(async (job) => (await step(job, 'removed'), job.sleep('1m')));
+    async function handler(job) {
+      if (job.patched('check')) await branch(job, step);
+      await job.sleep('1m');
+      return step(job, 'pay');
+    }
+    assert.deepEqual([await run(handler, { maxAttempts: 1 }), tries], ['pay', ['removed', 'pay']]);
+  });
+}
+
 test('what began before a patch is not its follower', async (t) => {
   const { node, now, run, step, tries, warnings } = await start(t);
   const early = (version) => async (job) => {

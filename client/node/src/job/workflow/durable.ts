@@ -17,10 +17,8 @@ import { type MapOptions, digestOf, toCallSetup } from './calls';
 import { First } from './first';
 import { type CancellableHandle, WaitHandle, never } from './handle';
 import { CARRIED, PATCHED, textOf } from './fold';
-import { jsonRow } from './history';
 import { Receive } from './inbox';
 import { LocalStep } from './local_step';
-import { noteEarlierNames } from './patch_check';
 import type { Run } from './run';
 import type { RunControl } from './run_control';
 import { DEFAULT_NAME_BYTES_MAX, toStepName } from './step_names';
@@ -135,14 +133,9 @@ export class Durable {
     let isPatched = this.patches.get(name);
     if (isPatched !== undefined) return isPatched;
     const stored = run.history.steps.get(run.claim(name, true))?.end;
-    isPatched =
-      stored === undefined
-        ? !run.isBehind() && !this.control.outgoing.inbox.isBehind()
-        : textOf(stored) === 'true';
-    if (stored === undefined && isRunning) {
-      run.history.pending.push(jsonRow(StepKind.CHOICE, name, isPatched));
-      if (isPatched) noteEarlierNames(run, this.rowless);
-    }
+    const { patches } = this.control;
+    if (stored !== undefined) isPatched = textOf(stored) === 'true';
+    else isPatched = isRunning ? patches.decide(name, this.rowless) : !patches.isBehind();
     this.patches.set(name, isPatched);
     return isPatched;
   }

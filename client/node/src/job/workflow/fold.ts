@@ -24,6 +24,10 @@ export const RECEIVE_COUNT = 'receive_count';
 
 /** The NOTE of a run that has skipped a patch. Its text is `ATTEMPT FIRST_ROW`. */
 export const PATCH_SKIPPED = 'patch_skipped';
+/** The NOTE that names a patch whose false branch has missed stored rows. */
+export const PATCH_DOUBTED = 'patch_doubted';
+/** The NOTE that names a true patch whose call a worker has lacked. */
+export const PATCH_PASSED = 'patch_passed';
 /** The NOTE with the names that began before a patch, but had no row. */
 export const BEFORE_PATCH = 'before_patch';
 /** The NOTE with the row of a message that the loser of a native race has left to others. */
@@ -34,6 +38,8 @@ export const PATCHED = 'patched:';
 /** A patch that the job has entered. */
 export interface Patch {
   readonly at: number;
+  /** A worker without its call has gone on from it. */
+  wasPassed: boolean;
   /** The names in the BEFORE_PATCH notes after it. */
   readonly earlier: Set<string>;
   /** The first later row with another name, and the notes about receives that precede it. */
@@ -156,7 +162,12 @@ export class Fold {
       if (!this.firstRows.has(name)) this.firstRows.set(name, this.folded);
       this.follow(row);
     } else if (isTruePatch(row) && !this.steps.has(name)) {
-      const patch = { at: this.folded, earlier: new Set<string>(), followers: [] };
+      const patch = {
+        at: this.folded,
+        wasPassed: false,
+        earlier: new Set<string>(),
+        followers: [],
+      };
       this.patches.set(name, patch);
       this.unfollowed.push(patch);
     }
@@ -167,6 +178,8 @@ export class Fold {
     this.notes.set(name, text);
     if (row.receivedIds?.length) this.messages.push(this.folded);
     if (name === PASSED_ON) this.passedOn.add(Number(text));
+    const passed = name === PATCH_PASSED ? this.patches.get(text) : undefined;
+    if (passed !== undefined) passed.wasPassed = true;
     if (name === BEFORE_PATCH)
       for (const { earlier } of this.unfollowed) text.split('\n').forEach((n) => earlier.add(n));
     if (name === RECEIVE_COUNT) this.follow(row);

@@ -1,5 +1,6 @@
 // What the methods of a workflow return. Unlike a promise, a handle knows whether it is awaited.
 
+import { noteUse, sources } from './race_watch';
 import type { Wait } from './wait';
 
 /**
@@ -41,8 +42,6 @@ export interface HandleOwner {
   /** Throws if the handler may not wait here. */
   awaited(wait: Wait): Promise<unknown>;
   cancel(wait: Wait): void;
-  /** The handler, an `await` or a combinator has read the `then` of a handle. */
-  touched(wait: Wait): void;
 }
 
 /** @internal */
@@ -62,41 +61,29 @@ export function never<T>(): CancellableHandle<T> {
 abstract class Thenable<R> implements Promise<R> {
   declare readonly [Symbol.toStringTag]: string;
 
-  constructor(
-    readonly owner: HandleOwner,
-    readonly wait: Wait,
-  ) {}
-
-  /** A combinator reads this from all its arguments before it calls any. That shows the group. */
-  get then(): Promise<R>['then'] {
-    this.owner.touched(this.wait);
-    // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called on this object
-    return this.chain;
+  constructor(readonly wait: Wait) {
+    if (wait.loseRace) sources.set(this, { wait, isBare: this instanceof WaitHandle });
   }
 
-  /** Spies and tracing wrappers assign to `then`. */
-  set then(value: Promise<R>['then']) {
-    Object.defineProperty(this, 'then', { value, writable: true, configurable: true });
+  then<A = R, B = never>(
+    fulfilled?: ((value: R) => A | PromiseLike<A>) | null,
+    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    const promise = this.subscribe().then(fulfilled, rejected);
+    if (!rejected) return new Derived(this.wait, promise);
+    this.wait.isAsked = true;
+    if (this.wait.loseRace) sources.set(promise, { wait: this.wait, isBare: false });
+    return promise;
   }
 
   catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<R | B> {
     this.wait.noteChain();
     this.wait.isCaught = true;
-    return this.chain(undefined, rejected);
+    return this.then(undefined, rejected);
   }
 
   finally(last?: (() => void) | null): Promise<R> {
-    return new Derived(this.owner, this.wait, this.subscribe().finally(last));
-  }
-
-  private chain<A = R, B = never>(
-    fulfilled?: ((value: R) => A | PromiseLike<A>) | null,
-    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<A | B> {
-    const promise = this.subscribe().then(fulfilled, rejected);
-    if (!rejected) return new Derived(this.owner, this.wait, promise);
-    this.wait.isAsked = true;
-    return promise;
+    return new Derived(this.wait, this.subscribe().finally(last));
   }
 
   protected abstract subscribe(): Promise<R>;
@@ -110,33 +97,32 @@ class Derived<R> extends Thenable<R> {
   private isUsed = false;
 
   constructor(
-    owner: HandleOwner,
     wait: Wait,
     private readonly promise: Promise<R>,
   ) {
-    super(owner, wait);
+    super(wait);
     wait.noteChain();
-    wait.openChains += 1;
-    promise.then(
-      (value) => {
-        wait.openChains -= 1;
-        wait.hasChainedValue ||= value !== undefined;
-      },
-      (error: unknown) => {
-        wait.openChains -= 1;
-        if (!this.isUsed && error !== wait.rejection?.error) throw error;
-      },
-    );
+    promise.catch((error: unknown) => {
+      if (!this.isUsed && error !== wait.rejection?.error) throw error;
+    });
   }
 
   protected subscribe(): Promise<R> {
     this.isUsed = true;
+    noteUse(this);
     return this.promise;
   }
 }
 
 /** @internal */
 export class WaitHandle<R> extends Thenable<R> implements CancellableHandle<R> {
+  constructor(
+    readonly owner: HandleOwner,
+    wait: Wait,
+  ) {
+    super(wait);
+  }
+
   cancel(): void {
     this.owner.cancel(this.wait);
   }

@@ -4,6 +4,7 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import type { Unread } from '../../model/verdicts';
 import { RECEIVE_COUNT } from './fold';
+import type { Loser } from './race_watch';
 import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import type { Timer } from './timers';
@@ -24,8 +25,10 @@ interface Match {
 }
 
 export class Receive extends Wait {
-  /** How many native races it has lost. */
-  lostRaces = 0;
+  /** A promise that was chained to it, and has lost a native race. */
+  lostChain: Loser | undefined;
+  /** How many native races its own handle has lost. Each of them is one of its waiters. */
+  private lostRaces = 0;
   private end: Match | undefined;
 
   constructor(
@@ -44,6 +47,11 @@ export class Receive extends Wait {
   get row(): number | undefined {
     const match = this.end ?? this.match();
     return match?.by === 'message' ? match.position[0] : undefined;
+  }
+
+  /** Only races that are over await it. */
+  get isAbandoned(): boolean {
+    return this.lostRaces === this.waiters?.length;
   }
 
   position(): Position | undefined {
@@ -69,6 +77,11 @@ export class Receive extends Wait {
     if (this.waiters === undefined) this.line.receives.delete(this);
   }
 
+  override loseRace(chain: Loser | undefined): void {
+    if (chain === undefined) this.lostRaces += 1;
+    else this.lostChain = chain;
+  }
+
   override cancel(): void {
     if (this.end === undefined) this.leave({ position: AT_ONCE, by: 'cancel' });
   }
@@ -91,7 +104,7 @@ export class Receive extends Wait {
     this.line.receives.delete(this);
     if (end.by === 'message') this.line.unread.delete(end.position[0]);
     if (end.by === 'timeout') this.timeout?.finish();
-    else if (end.by === 'cancel' || this.lostRaces === 0) this.timeout?.drop();
+    else this.timeout?.drop();
   }
 
   /** What it gets if the line stays as it is. */

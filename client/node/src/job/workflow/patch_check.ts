@@ -4,8 +4,17 @@
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { Bury, Snooze } from '../../model/verdicts';
 import { Call } from './call';
-import { BEFORE_PATCH, PATCHED, PATCH_SKIPPED, type Patch, RECEIVE_COUNT, textOf } from './fold';
-import { textRow } from './history';
+import {
+  BEFORE_PATCH,
+  PATCHED,
+  PATCH_DOUBTED,
+  PATCH_PASSED,
+  PATCH_SKIPPED,
+  type Patch,
+  RECEIVE_COUNT,
+  textOf,
+} from './fold';
+import { jsonRow, textRow } from './history';
 import { Receive } from './inbox';
 import type { Outgoing } from './outgoing';
 import type { Run } from './run';
@@ -21,7 +30,7 @@ const EARLIER_NAMES_MAX = 100;
  * After a new true patch, lists what will get its row later, although old code reaches it too.
  * `rowless`: the names that never get a row.
  */
-export function noteEarlierNames({ history, names }: Run, rowless: ReadonlySet<string>): void {
+function noteEarlierNames({ history, names }: Run, rowless: ReadonlySet<string>): void {
   const pending = new Set(history.pending.map(({ name }) => name));
   const stems = new Set<string>();
   for (const name of names.all()) {
@@ -39,6 +48,11 @@ export class PatchCheck {
   note: Step | undefined;
   /** The stored patches that the run had not reached at the last look. */
   private unreached: [string, Patch][];
+  /** The first patch that the run has decided while it was behind, until it has caught up. */
+  private guess: string | undefined;
+  private triesTrue = false;
+  /** A patch that this run has called and another has not, until the run has caught up. */
+  private disputed: string | undefined;
 
   constructor(
     private readonly run: Run,
@@ -47,13 +61,35 @@ export class PatchCheck {
     this.unreached = [...run.history.fold.patches];
   }
 
-  /** Whether the run has yet to reach a patch or its follower. */
+  /** For a patch without a row. The job may be old, or may have begun without the call. */
+  decide(name: string, rowless: ReadonlySet<string>): boolean {
+    const { history } = this.run;
+    let isEntered = !this.isBehind();
+    if (!isEntered) {
+      this.guess ??= name;
+      this.triesTrue = isEntered = history.fold.notes.get(PATCH_DOUBTED) === this.guess;
+    }
+    history.pending.push(jsonRow(StepKind.CHOICE, name, isEntered));
+    if (isEntered) noteEarlierNames(this.run, rowless);
+    return isEntered;
+  }
+
+  isBehind(): boolean {
+    return this.run.isBehind() || this.outgoing.inbox.isBehind();
+  }
+
+  /** Whether a patch is true only on trial, so that the handler's failure must not count. */
+  get isOnTrial(): boolean {
+    return this.triesTrue && this.isOpen && this.guess !== undefined;
+  }
+
+  /** Whether the run has yet to reach a patch or its follower, or to confirm a guess. */
   get isOpen(): boolean {
-    if (this.unreached.length === 0) return false;
-    this.unreached = this.unreached.filter(
-      ([name, { followers }]) =>
-        !this.run.names.has(name) && !followers.every((row) => this.hasReached(row)),
-    );
+    if (this.unreached.length > 0)
+      this.unreached = this.unreached.filter(([name, patch]) => !this.reaches(name, patch));
+    if ((this.guess ?? this.disputed) === undefined) return this.unreached.length > 0;
+    if (this.isBehind()) return true;
+    this.guess = this.disputed = undefined;
     return this.unreached.length > 0;
   }
 
@@ -73,12 +109,23 @@ export class PatchCheck {
     const { run } = this;
     if (run.fatal !== undefined || !this.isOpen) return false;
     const newest = starting ? this.newestRow(starting) : Infinity;
-    const [name] = this.unreached.find(([, { at }]) => at < newest) ?? [];
-    if (name === undefined) return false;
+    const [name = this.guess] = this.unreached.find(([, { at }]) => at < newest) ?? [];
+    if (name !== undefined) run.fail(name === this.guess ? this.doubt(name) : this.giveBack(name));
+    else if (this.disputed && starting && newest >= run.storedRows)
+      run.fail(this.dispute(this.disputed));
+    else return false;
     this.hasStopped = true;
-    run.job.logWarning('patch_skipped', `Job ${run.job.id} has entered '${name}'.`);
-    run.fail(this.giveBack(name));
     run.abandon();
+    return true;
+  }
+
+  private reaches(name: string, { followers, wasPassed }: Patch): boolean {
+    if (this.run.names.has(name)) {
+      if (wasPassed) this.disputed ??= name;
+      return true;
+    }
+    if (!followers.every((row) => this.hasReached(row))) return false;
+    if (!wasPassed) this.run.history.pending.push(textRow(StepKind.NOTE, PATCH_PASSED, name));
     return true;
   }
 
@@ -107,8 +154,23 @@ export class PatchCheck {
     return firstRows.get((wait instanceof Call && wait.shape.items[0]?.step) || wait.name);
   }
 
+  private doubt(name: string): Error {
+    this.note = this.triesTrue
+      ? jsonRow(StepKind.CHOICE, name, false)
+      : textRow(StepKind.NOTE, PATCH_DOUBTED, name);
+    return new Snooze(0);
+  }
+
+  private dispute(name: string): Error {
+    return new Bury(
+      `the job has entered the patch '${name.slice(PATCHED.length)}', but a worker without it has ` +
+        `then taken another path. To continue on that path, run: ${kickCommand(this.run.job.id, name)}`,
+    );
+  }
+
   private giveBack(name: string): Error {
     const { job, history } = this.run;
+    job.logWarning('patch_skipped', `Job ${job.id} has entered '${name}'.`);
     const { rows, nowMicros } = history.state;
     const [attempt, row] = history.fold.notes.get(PATCH_SKIPPED)?.split(' ').map(Number) ?? [];
     const first = attempt === job.attempt - 1 && row !== undefined ? row : rows.length;

@@ -27,7 +27,7 @@ export class Reactions {
   /** Its result began this turn. */
   private current: Wait | undefined;
   /** The running code has awaited `current` itself, and not through a combinator. */
-  isDirect = false;
+  private isDirect = false;
 
   constructor(private readonly run: Run) {}
 
@@ -35,8 +35,8 @@ export class Reactions {
     return Array.from(this.delivered.keys(), (work) => work.failure()?.error);
   }
 
-  /** Call it after the waiters were notified. `needsDirect`: the caller will read `isDirect`. */
-  released(wait: Wait, needsDirect: boolean): void {
+  /** Call it after the waiters were notified. */
+  released(wait: Wait): void {
     this.current = wait;
     const error = wait.rejection?.error;
     if (error instanceof ReceiveTimeout) this.timeouts.set(error, wait.name);
@@ -46,7 +46,7 @@ export class Reactions {
       if (wait instanceof LocalStep && wait.isApproximate && wait.next !== '')
         this.unconfirmed.add(wait);
     }
-    if (this.unanswered.size === 0 && !needsDirect) return;
+    if (this.unanswered.size === 0) return;
     // An `await` of a handle continues in the second microtask.
     this.isDirect = true;
     queueMicrotask(() => queueMicrotask(() => (this.isDirect = false)));

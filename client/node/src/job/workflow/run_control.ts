@@ -40,18 +40,19 @@ export class RunControl implements HandleOwner {
   turnCount = 0;
   /** Returns the rows that replace the job's. Undefined: the handler has not asked to restart. */
   restart: (() => Step[]) | undefined;
-  private readonly patches: PatchCheck;
+  readonly patches: PatchCheck;
   private readonly races: NativeRaces;
   private reactions: Reactions;
   private hasReturned = false;
   private onEnd: (() => void) | undefined;
 
   constructor(job: Job, keeper: StepKeeper) {
-    const turns = new Turns(
-      (wait) => this.release(wait),
-      () => this.idle(),
-      () => this.races.turnEnded(),
-    );
+    const turns = new Turns({
+      release: (wait) => this.release(wait),
+      onIdle: () => this.idle(),
+      onTurnEnd: () => this.races.turnEnded(),
+      onDroppedValue: (loser) => this.races.droppedValue(loser),
+    });
     this.run = new Run(job, keeper, turns);
     this.outgoing = new Outgoing(this.run);
     this.patches = new PatchCheck(this.run, this.outgoing);
@@ -90,7 +91,7 @@ export class RunControl implements HandleOwner {
 
   /** For a new step, call, map, timer or receive. False: it must have no effect. */
   admit(wait: Wait): boolean {
-    this.races.wentOn(wait, this.reactions.isDirect);
+    this.races.wentOn(wait);
     if (!this.reactions.wentOn(wait)) this.run.abandon();
     if (this.steps.isBusy) this.run.turns.schedule();
     return !this.run.isOver;
@@ -98,7 +99,6 @@ export class RunControl implements HandleOwner {
 
   awaited(wait: Wait): Promise<unknown> {
     if (!(wait instanceof LocalStep) && !this.mayUseHandle('awaiting a handle')) return never();
-    this.races.awaited(wait);
     this.reactions.awaited(wait);
     return new Promise((resolve, reject) => {
       const waiter = { resolve, reject, isInStep: this.steps.isInside };
@@ -107,10 +107,6 @@ export class RunControl implements HandleOwner {
       wait.join?.();
       this.run.turns.add(wait);
     });
-  }
-
-  touched(wait: Wait): void {
-    this.races.touched(wait);
   }
 
   cancel(wait: Wait): void {
@@ -131,7 +127,7 @@ export class RunControl implements HandleOwner {
         throw error;
       });
     }
-    this.races.acted();
+    this.races.ended({ restarts: this.restart !== undefined });
     this.hasReturned = true;
     run.isOver ||= this.reactions.unconfirmed.size > 0;
     if (await this.end()) return undefined;
@@ -159,9 +155,9 @@ export class RunControl implements HandleOwner {
   async threw(thrown: unknown): Promise<unknown> {
     this.run.isOver = true;
     excuseRejections(this.reactions.errors);
-    this.races.acted();
+    this.races.ended({ restarts: false });
     if (await this.end()) return undefined;
-    if (verdictIn(thrown)?.kind === 'done') await this.throwIfSkipped();
+    if (verdictIn(thrown)?.kind === 'done' || this.patches.isOnTrial) await this.throwIfSkipped();
     if (await this.suspendForChained()) return undefined;
     const { error, repeated } = judgeFailure(this.run, this.reactions, thrown);
     if (error instanceof ChildFailed && (await this.suspendForSiblings())) return undefined;
@@ -296,7 +292,7 @@ export class RunControl implements HandleOwner {
       this.reject(wait, error);
     }
     if (isWatched) markResumed();
-    if (!this.run.isOver) this.reactions.released(wait, this.races.hasReceives);
+    if (!this.run.isOver) this.reactions.released(wait);
   }
 
   private reject(wait: Wait, error: unknown): void {

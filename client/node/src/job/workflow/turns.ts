@@ -1,6 +1,8 @@
 // Passes results to a handler in the order of its history, one in each turn. A turn lasts until
-// the microtask queue is empty, so every branch has then run as far as it can.
+// the microtask queue is empty, so every branch has then run as far as it can. The runs of a process
+// take their turns one at a time, so the code that runs in a turn belongs to its holder.
 
+import type { Loser } from './race_watch';
 import { type Position, type Wait, compare } from './wait';
 import { nextTick } from '../../model/real_time';
 
@@ -15,20 +17,51 @@ function inOrder(a: Ready, b: Ready): number {
   return compare(a.position, b.position) || a.wait.serial - b.wait.serial;
 }
 
+export interface TurnListener {
+  release(wait: Wait): void;
+  /** No awaited result is left. */
+  onIdle(): void;
+  /** The handler has run as far as it can. */
+  onTurnEnd(): void;
+  /** The loser of a native race has resolved in this turn, with a value that nobody awaits. */
+  onDroppedValue(loser: Loser): void;
+}
+
 export class Turns {
+  static holder: TurnListener | undefined;
+  private static readonly line = new Set<Turns>();
+  private static isScheduled = false;
+
   /** The awaited ones without a result. */
   readonly blocked = new Set<Wait>();
   private readonly ready: Ready[] = [];
   private isSorted = true;
   private isStale = false;
-  private isScheduled = false;
 
-  /** `onIdle`: no awaited result is left. `onTurnEnd`: the handler has run as far as it can. */
-  constructor(
-    private readonly release: (wait: Wait) => void,
-    private readonly onIdle: () => void,
-    private readonly onTurnEnd: () => void,
-  ) {}
+  constructor(private readonly listener: TurnListener) {}
+
+  /** Whether a handler is in its turn, or waits for one. */
+  static get areRunning(): boolean {
+    return Turns.isScheduled;
+  }
+
+  /** A tick that a microtask requests runs after all other microtasks. */
+  private static scheduleNext(): void {
+    if (Turns.isScheduled || Turns.line.size === 0) return;
+    Turns.isScheduled = true;
+    void RESOLVED.then(() => nextTick(() => Turns.takeNext()));
+  }
+
+  private static takeNext(): void {
+    const [next] = Turns.line;
+    Turns.holder = undefined;
+    Turns.isScheduled = false;
+    try {
+      next?.takeTurn();
+    } finally {
+      Turns.scheduleNext();
+    }
+  }
 
   /** REQUIRES: it is not here already. */
   add(wait: Wait): void {
@@ -44,17 +77,13 @@ export class Turns {
 
   /** Ensures that another turn follows. */
   schedule(): void {
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    void RESOLVED.then(this.afterMicrotasks);
+    Turns.line.add(this);
+    Turns.scheduleNext();
   }
 
-  /** A tick that a microtask requests runs after all other microtasks. */
-  private readonly afterMicrotasks = (): void => nextTick(this.takeTurn);
-
-  private readonly takeTurn = (): void => {
-    this.onTurnEnd();
-    this.isScheduled = false;
+  private takeTurn(): void {
+    Turns.line.delete(this);
+    this.listener.onTurnEnd();
     if (this.isStale) {
       const waits = [...this.ready.splice(0).map(({ wait }) => wait), ...this.blocked];
       this.blocked.clear();
@@ -64,10 +93,11 @@ export class Turns {
     if (!this.isSorted) this.ready.sort(inOrder);
     this.isSorted = true;
     const next = this.ready.shift();
-    if (next === undefined) return this.onIdle();
-    this.release(next.wait);
+    if (next === undefined) return this.listener.onIdle();
+    Turns.holder = this.listener;
+    this.listener.release(next.wait);
     this.schedule();
-  };
+  }
 
   private place(wait: Wait): void {
     const position = wait.position();

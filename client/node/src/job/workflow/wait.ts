@@ -1,5 +1,7 @@
 // Something that a handler can wait for, and the place of its result in the job's history.
 
+import type { Loser } from './race_watch';
+
 /** A row's index, and then two numbers that order the results just before that row. */
 export type Position = readonly [row: number, time: number, tie: number];
 
@@ -27,6 +29,10 @@ export interface Thrown {
 
 let lastSerial = 0;
 
+export function latestSerial(): number {
+  return lastSerial;
+}
+
 export abstract class Wait {
   /** Rises in the order of creation. */
   readonly serial = ++lastSerial;
@@ -41,10 +47,6 @@ export abstract class Wait {
   chainedAt: number | undefined;
   /** The handler has passed a callback to its `catch`. */
   isCaught = false;
-  /** The promises that `then` and `finally` have derived from it, and that are still pending. */
-  openChains = 0;
-  /** One of those has resolved with a value. */
-  hasChainedValue = false;
 
   constructor(readonly name: string) {}
 
@@ -59,6 +61,9 @@ export abstract class Wait {
 
   /** The handler begins to wait for it. */
   join?(): void;
+
+  /** Its handle has lost a native race, or a promise that was chained to it has. */
+  loseRace?(chain: Loser | undefined): void;
 
   noteChain(): void {
     this.chainedAt ??= lastSerial;
