@@ -5,8 +5,10 @@ package holdfast
 // the workflow's lock, unless they take it.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +19,9 @@ import (
 const (
 	patchPrefix = "patched:"
 	skippedNote = "patch_skipped" // Its text is the attempt, and the row that began the series.
+
+	doubtedNote = "patch_doubted" // It names a patch whose false branch has missed stored rows.
+	passedNote  = "patch_passed"  // It names a true patch whose call a worker has lacked.
 
 	earlierNote     = "before_patch" // It has names that began before a patch, but had no row.
 	earlierNamesMax = 100
@@ -31,7 +36,11 @@ type patchGuard struct {
 	unreached []enteredPatch // In the order of their rows.
 	firstSkip int            // The row at which the present series of skips begins.
 	skipsAge  time.Duration
-	skipped   bool
+	doubted   string   // The text of the latest doubtedNote.
+	guess     string   // The first patch that the run decided while it was behind, until it catches up.
+	disputed  string   // A patch that this run has called and another has not, until it catches up.
+	stored    int      // The number of rows when the run began.
+	stopRow   *pb.Step // The only row that a stopped run stores. Nil: the run has not stopped.
 }
 
 // An enteredPatch was true in an earlier run.
@@ -39,18 +48,24 @@ type enteredPatch struct {
 	name      string
 	row       int        // Counted from 1, as storedStep.first is.
 	followers []*pb.Step // It is enough to reach these, so that the call of Patched can be removed.
+	wasPassed bool       // A worker without that call has gone on from it.
 }
 
 // guardPatches takes the rows of earlier attempts, both as a list and folded.
 func guardPatches(job *pb.Job, rows []*pb.Step, folded *stepRows, round string) patchGuard {
-	guard := patchGuard{firstSkip: len(rows)}
+	guard := patchGuard{firstSkip: len(rows), stored: len(rows)}
 	var note *pb.Step
 	for i, row := range rows {
 		if isPatch(row) && folded.steps[row.Name].end == row && textOf(row) == "true" {
-			patch := enteredPatch{row.Name, i + 1, followersIn(rows[i+1:], round)}
+			patch := enteredPatch{row.Name, i + 1, followersIn(rows[i+1:], round), false}
+			patch.wasPassed = slices.ContainsFunc(rows[i+1:], func(later *pb.Step) bool {
+				return later.Name == passedNote && textOf(later) == row.Name
+			})
 			guard.unreached = append(guard.unreached, patch)
 		} else if row.Kind == pb.StepKind_STEP_KIND_NOTE && row.Name == skippedNote {
 			note = row
+		} else if row.Kind == pb.StepKind_STEP_KIND_NOTE && row.Name == doubtedNote {
+			guard.doubted = textOf(row)
 		}
 	}
 	if note != nil {
@@ -97,6 +112,27 @@ func stemOf(name, round string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(name, timeoutSuffix), round)
 }
 
+func patchRow(name string, isEntered bool) *pb.Step {
+	row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(isEntered))
+	row.Result.Format = pb.ResultFormat_RESULT_FORMAT_JSON
+	return row
+}
+
+// decidePatch takes a patch without a row. The job may be old, or may have begun without the call.
+func (w *workflow) decidePatch(name string) {
+	g, isEntered := &w.patches, !w.hasLaterSteps()
+	if !isEntered {
+		g.guess = cmp.Or(g.guess, name)
+		isEntered = g.isOnTrial()
+	}
+	if w.rows.pend(patchRow(name, isEntered)); isEntered {
+		w.noteEarlierNames()
+	}
+}
+
+// isOnTrial reports whether a patch is true only because its false branch has missed stored rows.
+func (g *patchGuard) isOnTrial() bool { return g.guess != "" && g.guess == g.doubted }
+
 // noteEarlierNames follows a new true patch. It lists what will get its row after the patch,
 // although code without the patch reaches it too.
 func (w *workflow) noteEarlierNames() {
@@ -124,7 +160,19 @@ func (w *workflow) noteEarlierNames() {
 }
 
 func (g *patchGuard) reach(name string) {
-	g.unreached = slices.DeleteFunc(g.unreached, func(p enteredPatch) bool { return p.name == name })
+	g.unreached = slices.DeleteFunc(g.unreached, func(p enteredPatch) bool {
+		if p.name == name && p.wasPassed {
+			g.disputed = cmp.Or(g.disputed, name)
+		}
+		return p.name == name
+	})
+}
+
+// confirmPatches drops the doubts of a run that has reached all that is stored.
+func (w *workflow) confirmPatches() {
+	if g := &w.patches; g.guess+g.disputed != "" && !w.hasLaterSteps() {
+		g.guess, g.disputed = "", ""
+	}
 }
 
 func (w *workflow) hasReached(follower *pb.Step) bool {
@@ -146,13 +194,21 @@ func (w *workflow) skippedPatch(isOld func(row int) bool) string {
 	g := &w.patches
 	isAhead := func(row *pb.Step) bool { return !w.hasReached(row) }
 	for len(g.unreached) > 0 && !slices.ContainsFunc(g.unreached[0].followers, isAhead) {
+		if patch := g.unreached[0]; !patch.wasPassed {
+			w.rows.pend(textRow(pb.StepKind_STEP_KIND_NOTE, passedNote, patch.name))
+		}
 		g.unreached = g.unreached[1:]
 	}
-	// What precedes the first of these patches also precedes the others.
-	if len(g.unreached) == 0 || w.fatal != nil || isOld(g.unreached[0].row) {
+	if w.confirmPatches(); w.fatal != nil {
 		return ""
 	}
-	return g.unreached[0].name
+	// What precedes the first of these patches also precedes the others.
+	if len(g.unreached) > 0 && !isOld(g.unreached[0].row) {
+		return g.unreached[0].name
+	} else if g.guess == "" && g.disputed != "" && !isOld(g.stored+1) {
+		return g.disputed
+	}
+	return g.guess
 }
 
 // atEnd is the isOld of a run that returns or restarts.
@@ -202,7 +258,22 @@ func (w *workflow) checkPatches(isOld func(row int) bool) {
 		return
 	}
 	g, patch := &w.patches, strings.TrimPrefix(name, patchPrefix)
-	g.skipped, w.rows.pending = true, nil
+	if w.rows.pending = nil; name == g.guess {
+		if g.stopRow = textRow(pb.StepKind_STEP_KIND_NOTE, doubtedNote, name); g.isOnTrial() {
+			g.stopRow = patchRow(name, false)
+		}
+		again := Snooze(0)
+		again.cause = fmt.Errorf("the job is replayed with the other branch of the patch %q", patch)
+		w.abort(again)
+		return
+	} else if name == g.disputed {
+		w.abort(Bury(fmt.Errorf("the job has entered the patch %q, but a worker without it has then "+
+			"taken another path. To continue on that path, run: holdfast jobs kick %d --step %s",
+			patch, w.job.ID, shellWord(name))))
+		return
+	}
+	series := fmt.Sprint(w.job.lease.job.Attempts, g.firstSkip)
+	g.stopRow = textRow(pb.StepKind_STEP_KIND_NOTE, skippedNote, series)
 	w.warn(warnings.PatchSkipped, "The patch of job %d is %q.", w.job.ID, patch)
 	if g.skipsAge >= skipsLastMax {
 		w.abort(Bury(fmt.Errorf("the job has entered the patch %q, but for an hour no worker has "+
@@ -228,9 +299,4 @@ func (w *workflow) checkPatchesBefore(step string) error {
 		return w.stopped()
 	}
 	return nil
-}
-
-// note returns the only row that a run stores after a skip.
-func (g *patchGuard) note(job *pb.Job) *pb.Step {
-	return textRow(pb.StepKind_STEP_KIND_NOTE, skippedNote, fmt.Sprint(job.Attempts, g.firstSkip))
 }

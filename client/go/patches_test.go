@@ -112,6 +112,64 @@ func TestRemovingOnlyTheCallOfPatchedIsSafe(t *testing.T) {
 	equal(t, log.count("warning"), 0)
 }
 
+func TestCodeWithTheCallFollowsAJobThatBeganWithoutIt(t *testing.T) {
+	d := startDeployment(t)
+	log := d.logged()
+	d.code = d.checks
+	d.entered()
+	d.code = d.withPatch
+	equal(t, d.drainNow(), drained{Done: 1})
+	equal(t, []int{d.runs["check"], d.runs["pay"], log.count("warning")}, []int{1, 0, 0})
+}
+
+func TestFlagThatOldCodeHasPassedDoublesNoStep(t *testing.T) {
+	d := startDeployment(t)
+	isNew := true
+	d.code = func(ctx context.Context, job *intJob) error {
+		charge := "charge"
+		if isNew && must(holdfast.Patched(ctx, job, "flag")) {
+			charge = "charge2"
+		}
+		for _, name := range []string{"reserve", charge} {
+			_ = d.act(ctx, job, name, 0)
+			if _, err := holdfast.Receive[int](ctx, job, "go").Result(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	id := d.entered()
+	isNew = false
+	d.drainNow()
+	must(d.hf.Send(d.ctx, holdfast.Message{JobID: id, Name: "go", Data: 1}))
+	isNew = true
+	equal(t, d.drainNow().Buried, 1)
+	is(t, d.hf.KickStep(d.ctx, id, "patched:flag"), nil)
+	equal(t, d.drainNow(), drained{Done: 1})
+	equal(t, []int{d.runs["charge"], d.runs["charge2"]}, []int{1, 0})
+}
+
+func TestOldJobStaysOldIfTheDeploymentAlsoRemovesAStep(t *testing.T) {
+	t.Parallel()
+	for name, fails := range map[string]bool{"new step": false, "failure": true} {
+		t.Run(name, func(t *testing.T) {
+			d := startDeployment(t)
+			d.code = d.checks
+			d.entered()
+			d.code = func(ctx context.Context, job *intJob) error {
+				if !must(holdfast.Patched(ctx, job, "other")) {
+					return d.withoutPatch(ctx, job)
+				} else if fails {
+					return holdfast.Bury(context.DeadlineExceeded)
+				}
+				return d.act(ctx, job, "other", 0)
+			}
+			equal(t, d.drainNow(), drained{Done: 1})
+			equal(t, []int{d.runs["other"], d.runs["pay"]}, []int{0, 1})
+		})
+	}
+}
+
 func TestWhatBeganBeforeAPatchIsNotItsFollower(t *testing.T) {
 	d := startDeployment(t)
 	on(d.flows, "child", func(context.Context, *intJob) (int, error) { return 0, nil })

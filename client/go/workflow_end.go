@@ -30,6 +30,7 @@ func (w *workflow) rollBack(to runPoint) {
 	if w.suspended || w.broken {
 		return
 	}
+	w.confirmPatches()
 	// Middleware may run several layers at once, so another one may have gone further back.
 	events := min(to.events, len(w.events))
 	for _, e := range w.events[events:] {
@@ -174,14 +175,14 @@ func (w *workflow) mustStoreFirst(verdict Verdict) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	// Middleware may end a job whose handler has failed, or has not run.
-	if w.closed = true; verdict.outcome == Done && w.check.ranToEnd {
+	if w.closed = true; verdict.outcome == Done && w.check.ranToEnd || w.patches.isOnTrial() {
 		w.checkPatches(atEnd)
 	}
 	switch {
 	case w.broken || !w.allowsWaits:
 		return false
-	case w.patches.skipped:
-		w.rows.pending = []*pb.Step{w.patches.note(w.job.lease.job)}
+	case w.patches.stopRow != nil:
+		w.rows.pending = []*pb.Step{w.patches.stopRow}
 	case w.fatal != nil || !w.suspended && verdict.outcome != Done:
 		w.pendErrors(handledErrors)
 	case w.suspended && w.restart == nil && w.loneSleep() == nil, !w.suspended && !w.checksMessagesAtEnd():

@@ -58,12 +58,7 @@ func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 		return false, err
 	}
 	if w.patches.reach(name); w.rows.steps[name].end == nil {
-		isEntered := !w.hasLaterSteps()
-		row := textRow(pb.StepKind_STEP_KIND_CHOICE, name, strconv.FormatBool(isEntered))
-		row.Result.Format = pb.ResultFormat_RESULT_FORMAT_JSON
-		if w.rows.pend(row); isEntered {
-			w.noteEarlierNames()
-		}
+		w.decidePatch(name)
 	}
 	return textOf(w.rows.steps[name].end) == "true", nil
 }
@@ -88,7 +83,7 @@ func (w *workflow) hasLaterSteps() bool {
 // good, after its descendants have stopped. This job then ends as failed instead of being buried.
 // It takes effect at the next step, suspension or failure, and replaces an earlier one. It requires
 // feature level 8. From level 9 on, a cancel waits for the job's running steps, even beyond the
-// worker's Grace.
+// worker's Grace, until the handler's Timeout.
 func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ...JobOption) error {
 	w, err := workflowOf(job, "OnAbort")
 	if err != nil {
@@ -122,8 +117,8 @@ func (w *workflow) abortRow(name string) *pb.Step {
 
 // Restart runs the handler again with new data of up to 256 KiB, and without steps. The job keeps
 // its id, key, parent and unread messages. As at a return, it first waits for its calls. Return
-// Restart's error, which is never nil. No step, call or wait starts after it. It requires feature
-// level 8.
+// Restart's error, which is never nil. No step, call or wait starts after it, unless it is a call's
+// failure. It requires feature level 8.
 func Restart(ctx context.Context, job AnyJob, data any) error {
 	w, err := workflowOf(job, "Restart")
 	if err != nil {
@@ -139,7 +134,7 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 		return err
 	}
 	if err := w.finishCalls(); err != nil && !w.suspended {
-		return w.refuse(err)
+		return err
 	} else if err == nil {
 		w.checkPatches(atEnd)
 		w.restart = &pb.Step{

@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -125,7 +126,10 @@ func TestNothingStartsAfterARestart(t *testing.T) {
 		} else if job.Data == "failed call" {
 			holdfast.Call[int](ctx, job, "broken", 1)
 		}
-		_ = holdfast.Restart(ctx, job, "again")
+		var failed *holdfast.ChildFailed
+		if err := holdfast.Restart(ctx, job, "again"); errors.As(err, &failed) {
+			return "", cmp.Or(f.act(ctx, job, "undo", 0), err) // The job has not restarted.
+		}
 		holdfast.Call[int](ctx, job, "broken", 2)
 		return "", errors.Join(f.act(ctx, job, "close", 0), errDeclined)
 	})
@@ -133,7 +137,7 @@ func TestNothingStartsAfterARestart(t *testing.T) {
 	f.root("failed call")
 	equal(t, f.drain().Buried, 1)
 	hasResult(f, id, "again")
-	equal(t, []int{f.runs["close"], f.runs["broken"]}, []int{0, 1})
+	equal(t, []int{f.runs["close"], f.runs["broken"], f.runs["undo"]}, []int{0, 1, 1})
 }
 
 func TestCleanupWaitsForAStepBeyondTheGrace(t *testing.T) {
