@@ -48,6 +48,9 @@ final class Chain<T> {
     } catch (Exception | Error thrown) {
       Throwable error = Verdicts.decisive(thrown);
       if (job.workflow != null) {
+        if (index == middleware.size() && Verdicts.isSkip(error)) {
+          job.workflow.skipped();
+        }
         error = job.workflow.threw(error, point);
       }
       if (Verdicts.isSkip(error)) {

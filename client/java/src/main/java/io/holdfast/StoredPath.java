@@ -3,6 +3,7 @@ package io.holdfast;
 import io.holdfast.StepRows.Position;
 import io.holdfast.v1.Child;
 import io.holdfast.v1.JobOutcome;
+import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
 import java.time.Duration;
@@ -28,6 +29,8 @@ final class StoredPath {
   /** Begins the name of a patch's CHOICE row. */
   static final String PATCH = "patched:";
   private static final String SKIPPED = "patch_skipped";
+  private static final String DOUBTED = "patch_doubted";
+  private static final String PASSED = "patch_passed";
   private static final String EARLIER = "before_patch";
   private static final int EARLIER_NAMES_MAX = 100;
   private static final Pattern SERIES = Pattern.compile("([0-9]{1,9}) ([0-9]{1,9})");
@@ -51,7 +54,11 @@ final class StoredPath {
   private String lastSkip = ""; // The text of the latest note, unless the job has gone on since.
   private Position latestFuture = Position.FIRST;
   private boolean hasSkipped;
-  private String newSkip; // Null unless this run must store a note.
+  private Step.Builder stopRow; // The only row that a stopped run stores, or null.
+  private String doubted = ""; // A patch whose false branch has missed stored rows.
+  private Patch guess; // The first that the run decided while it was behind, until it catches up.
+  private Patch disputed; // This run has called it and another has not, until the run catches up.
+  private final Set<String> passed = new HashSet<>(); // By workers that have lacked their calls.
 
   StoredPath(Workflow workflow) {
     this.workflow = workflow;
@@ -70,6 +77,7 @@ final class StoredPath {
         }
       } else if (row.getKind() == StepKind.STEP_KIND_RESET) {
         unreached.remove(name);
+        passed.remove(name);
       } else if (index(row, i)) {
         lastSkip = "";
       }
@@ -78,11 +86,40 @@ final class StoredPath {
 
   /** The handler has called patched. */
   void reach(String patch) {
-    unreached.remove(patch);
+    if (unreached.remove(patch) != null && passed.contains(patch) && disputed == null) {
+      disputed = new Patch(patch, Position.LAST, List.of());
+    }
+  }
+
+  /** Takes a patch without a row. The job may be old, or may have begun without the call. */
+  void decide(String patch) {
+    boolean isEntered = !workflow.life.hasLaterSteps();
+    if (!isEntered) {
+      guess = guess == null ? new Patch(patch, Position.LAST, List.of()) : guess;
+      isEntered = isOnTrial();
+    }
+    rows.pend(choice(patch, isEntered));
+    if (isEntered) {
+      noteEarlierNames();
+    }
+  }
+
+  /** Returns whether a patch is true only because its false branch has missed stored rows. */
+  private boolean isOnTrial() {
+    return guess != null && guess.name.equals(doubted);
+  }
+
+  private static Step.Builder choice(String patch, boolean isEntered) {
+    return StepRows.row(StepKind.STEP_KIND_CHOICE, patch, ResultFormat.RESULT_FORMAT_JSON,
+        Boolean.toString(isEntered));
+  }
+
+  private static Step.Builder note(String name, String text) {
+    return StepRows.row(StepKind.STEP_KIND_NOTE, name, ResultFormat.RESULT_FORMAT_TEXT, text);
   }
 
   /** After a new true patch, lists what will get its row later, although old code has it too. */
-  void noteEarlierNames() {
+  private void noteEarlierNames() {
     var rowless = new HashSet<String>();
     for (Awaitable event : workflow.events) {
       if (event instanceof Receiving || rowNames(event).allMatch(this::hasRow)) {
@@ -130,11 +167,26 @@ final class StoredPath {
 
   /** For a run that has not failed. It is the last one unless it waits for something. */
   void checkEnd(boolean isLast) {
-    Patch patch = isLast ? skippedAt(NEW) : skippedBy(null);
+    Patch patch = isLast ? orGuess(skippedAt(NEW)) : skippedBy(null);
     if (patch != null) {
       skip(patch);
     } else if (!firstRows.isEmpty()) {
       warnIfLeft(isLast);
+    }
+  }
+
+  /** Drops the doubts of a run that has reached all that is stored. */
+  void confirm() {
+    if ((guess != null || disputed != null) && !workflow.life.hasLaterSteps()) {
+      guess = null;
+      disputed = null;
+    }
+  }
+
+  /** For a run that has failed. */
+  void checkTrial() {
+    if (isOnTrial()) {
+      skip(guess);
     }
   }
 
@@ -143,8 +195,8 @@ final class StoredPath {
     if (hasSkipped) {
       rows.pending.clear();
     }
-    if (newSkip != null) {
-      rows.note(SKIPPED, newSkip);
+    if (stopRow != null) {
+      rows.pend(stopRow);
     }
     return hasSkipped;
   }
@@ -157,6 +209,10 @@ final class StoredPath {
       firstRows.putIfAbsent(name, index);
     } else if (name.equals(SKIPPED) && !text.isEmpty()) {
       lastSkip = text;
+    } else if (name.equals(DOUBTED) && !text.isEmpty()) {
+      doubted = text;
+    } else if (name.equals(PASSED) && !text.isEmpty()) {
+      passed.add(text);
     } else if (name.equals(StepRows.RECEIVES)) {
       text.lines().forEach(message -> firstWaits.putIfAbsent(message, index));
     }
@@ -206,8 +262,9 @@ final class StoredPath {
   }
 
   private Patch skippedBy(String step) {
-    if (skippedAt(NEW) == null) {
-      return null;
+    confirm();
+    if (skippedAt(NEW) == null && disputed == null) {
+      return guess;
     }
     Branches branches = workflow.branches;
     var names = new ArrayList<>(unsent());
@@ -225,14 +282,29 @@ final class StoredPath {
     for (String name : names) {
       latest = Math.max(latest, firstRows.getOrDefault(name, NEW));
     }
-    return skippedAt(latest);
+    Patch skipped = orGuess(skippedAt(latest));
+    return skipped == null && latest >= stored.size() ? disputed : skipped;
+  }
+
+  private Patch orGuess(Patch skipped) {
+    confirm();
+    return skipped != null ? skipped : guess;
   }
 
   /** Returns the first patch above which this row lies, unless the run has reached it. */
   private Patch skippedAt(int index) {
-    unreached.values().removeIf(patch -> patch.followers.stream().allMatch(this::hasReached));
+    unreached.values().removeIf(this::passes);
     return unreached.values().stream()
         .filter(patch -> patch.at.index() < index).findFirst().orElse(null);
+  }
+
+  /** Returns whether the run has reached a patch's followers without its call, and notes that. */
+  private boolean passes(Patch patch) {
+    boolean isReached = patch.followers.stream().allMatch(this::hasReached);
+    if (isReached && passed.add(patch.name)) {
+      rows.note(PASSED, patch.name);
+    }
+    return isReached;
   }
 
   private boolean hasReached(Step row) {
@@ -265,8 +337,18 @@ final class StoredPath {
     }
     hasSkipped = true;
     rows.pending.clear();
+    if (patch.equals(guess)) {
+      stopRow = isOnTrial() ? choice(patch.name, false) : note(DOUBTED, patch.name);
+      workflow.hide(Verdict.snooze(Duration.ZERO));
+      return;
+    }
     Job<?> job = workflow.job;
     String fact = "has entered the patch \"" + patch.name.substring(PATCH.length()) + "\"";
+    if (patch.equals(disputed)) {
+      workflow.hide(Verdict.bury("the job " + fact + ", but a worker without it has then taken "
+          + "another path. To continue on that path, run: " + workflow.kickCommand(patch.name)));
+      return;
+    }
     job.warn(WarningKind.PATCH_SKIPPED, "Job " + job.id() + " " + fact + ".");
     Matcher last = SERIES.matcher(lastSkip);
     int first = last.matches() && Integer.parseInt(last.group(1)) == job.attempt() - 1
@@ -274,7 +356,7 @@ final class StoredPath {
     Duration age = first >= stored.size() ? Duration.ZERO : Duration.of(
         job.info().getLogMicros() - stored.get(first).getLogMicros(), ChronoUnit.MICROS);
     if (age.compareTo(SERIES_MAX) < 0) {
-      newSkip = job.attempt() + " " + first;
+      stopRow = note(SKIPPED, job.attempt() + " " + first);
       workflow.hide(Verdict.snooze(Times.clamp(age, DELAY_MIN, DELAY_MAX)));
     } else { // Without a note, a kick begins a new series.
       workflow.hide(Verdict.bury("the job " + fact + ", but no worker has reached it for an hour. "

@@ -237,6 +237,7 @@ final class Workflow {
         leave();
       }
       checkMark();
+      path.confirm();
       Throwable decided = failures.judge(end, since);
       if (Verdicts.isSkip(decided)) {
         rows.inbox.items.forEach(item -> item.skipped |= item.taken);
@@ -252,6 +253,13 @@ final class Workflow {
       branches.waits.clear();
       branches.release();
       return decided;
+    }
+  }
+
+  /** The handler itself has skipped the job. Call it before {@link #threw}. */
+  synchronized void skipped() {
+    if (!isMarked()) {
+      path.checkEnd(true);
     }
   }
 
@@ -314,6 +322,8 @@ final class Workflow {
       boolean isLast = life.isRestarting() || hasReturned && !isMarked();
       if (!job.isCancelled() && (suspended || isLast && !isMarked() && !isSkip)) {
         path.checkEnd(isLast);
+      } else {
+        path.checkTrial();
       }
       if (!path.keepOnlySkip() && !noteLastRows(hasReturned)) {
         return;

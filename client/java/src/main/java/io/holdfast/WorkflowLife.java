@@ -2,7 +2,6 @@ package io.holdfast;
 
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobSpec;
-import io.holdfast.v1.ResultFormat;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.StepKind;
 import io.holdfast.v1.WorkResult;
@@ -68,12 +67,7 @@ final class WorkflowLife {
       workflow.path.reach(name);
       workflow.require("patched").admit(name);
       if (rows.get(name).end == null) {
-        boolean isEntered = !hasLaterSteps();
-        rows.pend(StepRows.row(StepKind.STEP_KIND_CHOICE, name, ResultFormat.RESULT_FORMAT_JSON,
-            Boolean.toString(isEntered)));
-        if (isEntered) {
-          workflow.path.noteEarlierNames();
-        }
+        workflow.path.decide(name);
       }
       return Boolean.parseBoolean(StepRows.text(rows.get(name).end));
     }

@@ -94,6 +94,73 @@ class StoredPathTest extends WithWorkflow {
   }
 
   @Test
+  void codeWithTheCallFollowsAJobThatBeganWithoutIt() {
+    drainNow(job -> job.receive("fine", Boolean.class).result());
+    hf.send(JobMessage.of("fine", false).to(root));
+    drainNow(this::checkedLoan);
+    assertEquals("rejected", result());
+    assertEquals(List.of(), ran);
+  }
+
+  private String bill(Job<?> job, boolean isNew) throws Exception {
+    String charge = isNew && job.patched("flag") ? "charge2" : "charge";
+    for (String name : List.of("reserve", charge)) {
+      act(job, name);
+      job.receive("fine", Boolean.class).result();
+    }
+    return charge;
+  }
+
+  @Test
+  void flagThatOldCodeHasPassedDoublesNoStep() {
+    for (boolean isNew : List.of(true, false)) {
+      drainNow(job -> bill(job, isNew));
+      hf.send(JobMessage.of("fine", true).to(root));
+    }
+    drainNow(job -> bill(job, true));
+    expectBuried("holdfast jobs kick " + root + " --step patched:flag");
+    hf.kickStep(root, "patched:flag");
+    drainNow(job -> bill(job, true));
+    assertEquals("charge", result());
+    assertEquals(List.of("reserve", "charge"), ran);
+  }
+
+  @Test
+  void onlyCodeWithThePatchMaySkipTheJob() {
+    rejectLoan();
+    drainNow(job -> {
+      throw Verdict.skip();
+    });
+    assertEquals(1, skips().size());
+    drain(job -> {
+      checkedLoan(job);
+      throw Verdict.skip();
+    });
+    assertEquals(1, skips().size());
+  }
+
+  @Test
+  void oldJobStaysOldIfTheDeploymentAlsoRemovesAStep() {
+    drainNow(job -> List.of(act(job, "removed"), job.receive("fine", Boolean.class).result()));
+    hf.send(JobMessage.of("fine", false).to(root));
+    drainNow(job -> act(job, job.patched("other") ? "other" : "pay"));
+    assertEquals(List.of("removed", "pay"), ran);
+  }
+
+  @Test
+  void failureOfAPatchOnTrialDoesNotCount() {
+    drainNow(job -> job.receive("fine", Boolean.class).result());
+    hf.send(JobMessage.of("fine", false).to(root));
+    drainNow(job -> {
+      if (job.patched("other")) {
+        throw Verdict.bury("the data is old");
+      }
+      return act(job, "pay");
+    });
+    assertEquals("pay", result());
+  }
+
+  @Test
   void whatBeganBeforeAPatchIsNotItsFollower() {
     // After a restart, the rows of calls have a suffix.
     drainNow(job -> job.data().equals("again")
