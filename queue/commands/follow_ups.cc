@@ -164,8 +164,9 @@ Outcome EndRun(const CompleteCommand& command, OutcomeCode room, QueueState* que
   if (successor.has_value()) {
     outcome.items.push_back(StartSuccessor(*successor, command.held.job, queue, machine));
   }
-  if (drops_messages)
+  if (drops_messages) {
     outcome.warnings.push_back({WarningCause::kMessagesUnread, std::string(source)});
+  }
   return outcome;
 }
 
