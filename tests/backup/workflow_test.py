@@ -90,6 +90,33 @@ class Workflows(unittest.TestCase):
         return self.lab.ask("backup", "restore", "backup", "--endpoint", server.address,
                             "--queue", "roots,slow,broken,approvals", *flags)
 
+    def test_keys_and_unread_messages_survive_a_whole_restore(self) -> None:
+        def send(server: Server, key: str, word: str) -> int:
+            return int(server.call("SendMessage", key={"queue": "roots", "dedup_key": key},
+                                   name="m", message_id=word, or_enqueue={"body": b"data"}).job_id)
+
+        old = self.lab.start("old").wait_ready()
+        ids = {}
+        for key in "kept", "displaced":
+            job = self.begin(old, key, dedup_key=key, dedup_scope=v1.DEDUP_SCOPE_DONE)
+            self.complete(old, job, mode=v1.COMPLETE_MODE_BURY)
+            ids[key] = send(old, key, "a")
+        old.enqueue("roots", {"dedup_key": "displaced", "dedup_scope": v1.DEDUP_SCOPE_DONE,
+                              "delay": HOUR})
+        self.lab.back_up(old, "backup")
+
+        new = self.lab.restore("backup", "new").crash()
+        self.assertEqual(send(new, "kept", "b"), ids["kept"])
+        newer = send(new, "displaced", "b")
+        self.assertNotEqual(newer, ids["displaced"])
+        new.call("DeleteJobs", job_ids=[newer])
+        new.call("KickJobs", job_ids=list(ids.values()))
+        self.assertEqual(send(new, "displaced", "c"), ids["displaced"])
+        self.complete(new, take(new, "roots"), seen_steps=3, unread_rows=[1])
+        successor = send(new, "kept", "c")
+        self.assertEqual(peek(new, successor).body, b"data")
+        self.assertEqual([row.message_id for row in steps(new, successor)], ["", "a", "c"])
+
     def test_workflow_finishes_after_a_whole_restore(self) -> None:
         old, record, root = self.source()
         shown = self.lab.ask("backup", "show", "backup", "--queues")["queues"]

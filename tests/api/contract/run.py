@@ -34,6 +34,7 @@ MODULES = (
     "complete_promises",
     "child_promises",
     "message_promises",
+    "successor_promises",
     "ending_promises",
     "child_crossing_promises",
     "step_promises",
