@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -62,12 +63,14 @@ bool AreSiblingQueues(const std::string& one, const std::string& other) {
 }
 
 bool HaveSameJob(const ScheduleSpec& one, const ScheduleSpec& other) {
+  const std::string_view body = one.payload.body;
+  const bool has_no_data = body.empty() || body == "null" || body == "{}" || body == "[]";
+  if (has_no_data && one.payload.attributes.empty()) return false;
   return one.payload.body == other.payload.body && one.payload.group == other.payload.group &&
          std::ranges::is_permutation(one.payload.attributes, other.payload.attributes);
 }
 
 bool AreTwinSchedules(const ScheduleSpec& one, const ScheduleSpec& other) {
-  if (one.payload.body.empty() && one.payload.attributes.empty()) return false;
   if (!HaveSameJob(one, other) || one.job.delay != other.job.delay) return false;
   if (one.cron.empty() || other.cron.empty()) {
     return one.every == other.every && one.start == other.start;

@@ -21,10 +21,10 @@ SettingWarnings ScheduledJobWarnings(const JobSpec& job, const QueueOptions& opt
 // Whether the names look like one queue for each tenant: acme.mail and globex.mail, mail/acme and
 // mail/globex, or tenant-1 and tenant-2.
 bool AreSiblingQueues(const std::string& one, const std::string& other);
-// Whether both enqueue the same body, attributes and group.
+// Whether both enqueue the same body, attributes and group. Jobs without data never count as the
+// same, because their workers tell them apart by the queue or by the schedule's name.
 bool HaveSameJob(const ScheduleSpec& one, const ScheduleSpec& other);
-// Whether two schedules of one queue look like one that was renamed. Jobs without a body and
-// attributes never do, because their workers may tell them apart by the schedule's name.
+// Whether two schedules of one queue look like one that was renamed.
 bool AreTwinSchedules(const ScheduleSpec& one, const ScheduleSpec& other);
 
 }  // namespace holdfast

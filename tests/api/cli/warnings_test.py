@@ -230,7 +230,7 @@ class ApplyWarningsTest(ApplyCase):
         self.assertNotIn("subscriber_removed", plan.stderr)
 
     def test_state_that_a_later_step_ends_gets_no_warning(self) -> None:
-        ticking = {"schedules": {"s": {"every": "1d"}}}
+        ticking = {"schedules": {"s": {"every": "1d", "body": "report"}}}
         self.assert_quiet({"old": ticking, "q": {"groups": {"g": {"max-reserved": 2}}}})
         queues = {"old": {}, "new": ticking, "q": {"group-ordered": True}}
         self.assertCountEqual(codes_in(self.apply(queues, "--dry-run").stderr),

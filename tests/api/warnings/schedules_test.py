@@ -6,6 +6,7 @@ from typing import Any
 from tests.api.warnings.warning_case import ORDERED, YEARLY, WarningCase
 
 PUT = "Schedules/PutSchedule"
+JOB = {"text": "report"}
 
 
 def schedule(queue: str = "q", name: str = "s", **fields: Any) -> dict[str, Any]:
@@ -21,27 +22,33 @@ class SchedulesTest(WarningCase):
                                          **schedule(**fields))
 
     def test_a_move_names_the_schedule_that_stays(self) -> None:
-        self.quiet(PUT, **schedule("reports"))
-        self.assertIn("queue reports", self.put_warned("schedule_in_other_queue", queue="slow"))
-        self.quiet(PUT, **schedule("slow"))
-        self.quiet(PUT, **schedule("third"))
+        self.quiet(PUT, **schedule("reports", job=JOB))
+        self.assertIn("queue reports",
+                      self.put_warned("schedule_in_other_queue", queue="slow", job=JOB))
+        self.quiet(PUT, **schedule("slow", job=JOB))
+        self.quiet(PUT, **schedule("third", job=JOB))
+
+    def test_two_queues_may_each_have_a_nightly_job_without_data(self) -> None:
+        for number, text in enumerate(("", "null", "{}")):
+            for queue in "backups", "invoices":
+                self.quiet(PUT, **schedule(queue, f"nightly{number}", job={"text": text}))
 
     def test_a_move_after_a_deletion_or_pause_is_quiet(self) -> None:
         for method in ("DeleteSchedule", "PauseSchedule"):
-            self.quiet(PUT, **schedule("reports", method))
+            self.quiet(PUT, **schedule("reports", method, job=JOB))
             self.quiet(f"Schedules/{method}", queue="reports", name=method)
-            self.quiet(PUT, **schedule("slow", method))
+            self.quiet(PUT, **schedule("slow", method, job=JOB))
 
     def test_tenants_share_a_name(self) -> None:
         for number, tenant in enumerate(("acme", "globex", "initech")):
             self.quiet(PUT, **schedule(tenant, "by-body", job={"text": tenant}))
-            self.quiet(PUT, **schedule(f"{tenant}.mail", "by-prefix"))
-            self.quiet(PUT, **schedule(f"tenant-{number}", "by-number"))
+            self.quiet(PUT, **schedule(f"{tenant}.mail", "by-prefix", job=JOB))
+            self.quiet(PUT, **schedule(f"tenant-{number}", "by-number", job=JOB))
 
     def test_a_hidden_queue_is_not_revealed(self) -> None:
-        self.quiet(PUT, **schedule("hidden"))
+        self.quiet(PUT, **schedule("hidden", job=JOB))
         self.use_token("manage:q,enqueue:q")
-        self.quiet(PUT, **schedule())
+        self.quiet(PUT, **schedule(job=JOB))
 
     def test_numbered_weekdays_beside_a_question_mark(self) -> None:
         code, quartz = "cron_weekday_numbers", {"cron": "0 0 9 ? * 2-6"}
