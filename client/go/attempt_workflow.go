@@ -18,7 +18,7 @@ func (a *attempt) loadSteps(ctx context.Context) error {
 		a.warn("could not read the job's steps, so it goes back", "error", err)
 		return Snooze(stepsRetryDelay)
 	}
-	if len(rows) == 1 && rows[0].Name == "child_starts_over" {
+	if len(rows) == 1 && rows[0].Name == startsOverNote {
 		a.flow.warn(warnings.ChildStartsOver, "The new child is job %d.", a.lease.job.Id)
 	}
 	a.flow.mu.Lock()
@@ -110,7 +110,7 @@ func (a *attempt) delaysCleanup(timeout time.Time) bool {
 // isLast reports whether a failure is known to end the job's retries.
 func (a *attempt) isLast() bool {
 	queue, err := a.w.queues.get(a.ctx, a.lease.job.Queue)
-	return isLastAttempt(a.counts(), attemptLimit(a.w, queue, err))
+	return limitsOf(a.w, queue, err).isLast(a.counts())
 }
 
 // addSteps returns Done, or else how the run should end.

@@ -10,12 +10,6 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-const (
-	defaultMaxAttempts = 25
-	firstBackoff       = 2 * time.Second
-	longestBackoff     = 24 * time.Hour
-)
-
 // applyBackoff applies the worker's MaxAttempts and Backoff to a failure, unless a policy of the
 // server comes first.
 func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
@@ -38,7 +32,7 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 	if verdict.delay != nil {
 		return verdict
 	}
-	delay := jitter(min(firstBackoff<<min(failures-1, 20), longestBackoff))
+	delay := jitter(defaultBackoff(failures))
 	if w.options.Backoff != nil {
 		if err := catch(func() error { delay = w.options.Backoff(failures); return nil }); err != nil {
 			w.client.log().Warn("holdfast: Backoff panicked, so the default applies", "error", err)
@@ -50,19 +44,28 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 
 func (o *WorkerOptions) choosesRetries() bool { return o.MaxAttempts != 0 || o.Backoff != nil }
 
-// attemptLimit returns the lowest known limit that applies, or 0. It takes the queue, or the error
-// of reading it.
-func attemptLimit(w *Worker, queue *pb.Queue, err error) int64 {
-	limit := int64(queue.GetRetryPolicy().GetMaxAttempts())
-	if serverDecides(w, queue, err) {
-		return limit
+// attemptLimits are those that apply. 0: none.
+type attemptLimits struct{ queue, own int64 }
+
+// limitsOf takes the queue, or the error of reading it.
+func limitsOf(w *Worker, queue *pb.Queue, err error) attemptLimits {
+	limits := attemptLimits{queue: int64(queue.GetRetryPolicy().GetMaxAttempts())}
+	if !serverDecides(w, queue, err) {
+		limits.own = int64(cmp.Or(w.options.MaxAttempts, defaultMaxAttempts))
 	}
-	own := int64(cmp.Or(w.options.MaxAttempts, defaultMaxAttempts))
-	return min(own, cmp.Or(limit, own))
+	return limits
 }
 
-func isLastAttempt(job *pb.Job, limit int64) bool {
-	return limit > 0 && int64(job.Failures)+int64(job.Losses)+1 >= limit
+func (l attemptLimits) lowest() int64 { return min(cmp.Or(l.queue, l.own), cmp.Or(l.own, l.queue)) }
+
+// isLast counts losses only toward the queue's limit.
+func (l attemptLimits) isLast(job *pb.Job) bool {
+	next := int64(job.Failures) + 1
+	return l.queue > 0 && next+int64(job.Losses) >= l.queue || l.own > 0 && next >= l.own
+}
+
+func defaultBackoff(failures int) time.Duration {
+	return min(firstBackoff<<min(failures-1, 20), longestBackoff)
 }
 
 // longestWait returns the server's backoff after the job's next failure, with the most jitter.

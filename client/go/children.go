@@ -125,7 +125,7 @@ func (j *RawJob) call(
 		spec.Group, spec.Priority = j.Group, proto.Uint32(j.Priority)
 		return nil
 	}
-	settings, automatic := settingsOf(options), cut(queue, automaticNameMax)
+	settings, automatic := settingsOf(options), cut(queue, automaticNameBytesMax)
 	settings.job = slices.Insert(settings.job, 0, inherit)
 	call := &calling{children: []*pb.Child{{Queue: queue}}}
 	if function == "Map" || settings.name == nil || !w.hasFinished(*settings.name) {

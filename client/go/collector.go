@@ -164,8 +164,8 @@ func (c *collector) run() {
 
 // callRules are what the queue's options mean for the next call.
 type callRules struct {
-	ordered  bool  // Jobs must follow the earlier ones of their groups.
-	attempts int64 // The limit, or 0.
+	ordered  bool // Jobs must follow the earlier ones of their groups.
+	attempts attemptLimits
 }
 
 // rulesFor assumes the strictest options until a node has responded.
@@ -175,10 +175,10 @@ func (c *collector) rulesFor(waiting []*collectedJob) callRules {
 	}
 	queue, err := c.w.queues.recent(c.w.taking, c.queue)
 	if err != nil && !errors.Is(err, ErrDenied) {
-		return callRules{ordered: true, attempts: 1}
+		return callRules{ordered: true, attempts: attemptLimits{queue: 1}}
 	}
 	c.warnOfAttempts(queue, err)
-	return callRules{ordered: err != nil || queue.GroupRuns, attempts: attemptLimit(c.w, queue, err)}
+	return callRules{ordered: err != nil || queue.GroupRuns, attempts: limitsOf(c.w, queue, err)}
 }
 
 // dropEnded gives back the jobs that are cancelled or lost, and those whose run has broken off.
@@ -231,7 +231,7 @@ func (c *collector) draftCalls(waiting []*collectedJob, rules callRules) (drafts
 	chosen := map[*place]*draft{}
 	for _, job := range waiting {
 		d := fresh
-		if job.alone || isLastAttempt(job.lease.job, rules.attempts) {
+		if job.alone || rules.attempts.isLast(job.lease.job) {
 			d = alone
 		} else if job.lease.job.Failures > 0 {
 			d = retried

@@ -127,7 +127,7 @@ func (call *jobsCall) decide(run []*collectedJob, shared Verdict) int {
 func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
 	w := call.c.w
 	queue, err := w.queues.get(w.running, call.c.queue)
-	limit, verdict := attemptLimit(w, queue, err), shared
+	limits, verdict := limitsOf(w, queue, err), shared
 	switch {
 	case err != nil:
 		return false
@@ -137,14 +137,14 @@ func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
 			verdict = shared.After(0) // Later jobs would pass these in a backoff.
 		}
 		verdict = applyBackoff(w, run[0].lease.job, verdict)
-	case limit == 0:
+	case limits.lowest() == 0:
 		return false
 	default:
 		verdict = Retry(fmt.Errorf("a call with %d jobs returned Bury or Skip, so each will run "+
 			"alone: %v", len(call.jobs), shared)).After(0)
 	}
 	mayEnd := func(job *collectedJob) bool {
-		return isLastAttempt(job.lease.job, limit) || job.mayExpireAfter(verdict, queue.RetryPolicy)
+		return limits.isLast(job.lease.job) || job.mayExpireAfter(verdict, queue.RetryPolicy)
 	}
 	if verdict.outcome != Failed || slices.ContainsFunc(run, mayEnd) {
 		return false

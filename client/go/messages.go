@@ -102,7 +102,7 @@ func (w *workflow) addReceive(
 	if err := checkStepName(r.wanted); err != nil {
 		return w.refuse(err)
 	}
-	automatic := cut("receive:"+r.wanted, automaticNameMax)
+	automatic := cut("receive:"+r.wanted, automaticNameBytesMax)
 	if r.eventState, err = w.beginEvent(ctx, "Receive", automatic, settings); err != nil {
 		return err
 	}

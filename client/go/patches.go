@@ -6,6 +6,7 @@ package holdfast
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -16,28 +17,13 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-const (
-	patchPrefix = "patched:"
-	skippedNote = "patch_skipped" // Its text is the attempt, and the row that began the series.
-
-	doubtedNote = "patch_doubted" // It names a patch whose false branch has missed stored rows.
-	passedNote  = "patch_passed"  // It names a true patch whose call a worker has lacked.
-
-	earlierNote     = "before_patch" // It has names that began before a patch, but had no row.
-	earlierNamesMax = 100
-
-	skipDelayMin = time.Second
-	skipDelayMax = time.Minute
-	skipsLastMax = time.Hour
-)
-
 // patchGuard finds out whether a run has skipped a patch. Its zero value has no patches.
 type patchGuard struct {
 	unreached []enteredPatch // In the order of their rows.
 	firstSkip int            // The row at which the present series of skips begins.
 	skipsAge  time.Duration
 	doubted   string   // The text of the latest doubtedNote.
-	guess     string   // The first patch that the run decided while it was behind, until it catches up.
+	guess     string   // The first patch that the run decided while behind, until it catches up.
 	disputed  string   // A patch that this run has called and another has not, until it catches up.
 	stored    int      // The number of rows when the run began.
 	stopRow   *pb.Step // The only row that a stopped run stores. Nil: the run has not stopped.
@@ -267,18 +253,14 @@ func (w *workflow) checkPatches(isOld func(row int) bool) {
 		w.abort(again)
 		return
 	} else if name == g.disputed {
-		w.abort(Bury(fmt.Errorf("the job has entered the patch %q, but a worker without it has then "+
-			"taken another path. To continue on that path, run: holdfast jobs kick %d --step %s",
-			patch, w.job.ID, shellWord(name))))
+		w.abort(Bury(errors.New(disputedAdvice(patch, kickOf(w.job.ID, name)))))
 		return
 	}
 	series := fmt.Sprint(w.job.lease.job.Attempts, g.firstSkip)
 	g.stopRow = textRow(pb.StepKind_STEP_KIND_NOTE, skippedNote, series)
 	w.warn(warnings.PatchSkipped, "The patch of job %d is %q.", w.job.ID, patch)
 	if g.skipsAge >= skipsLastMax {
-		w.abort(Bury(fmt.Errorf("the job has entered the patch %q, but for an hour no worker has "+
-			"had that code. Deploy it and kick the job, or let this code continue with: "+
-			"holdfast jobs kick %d --step %s", patch, w.job.ID, shellWord(name))))
+		w.abort(Bury(errors.New(skippedAdvice(patch, kickOf(w.job.ID, name)))))
 		return
 	}
 	later := Snooze(min(max(g.skipsAge, skipDelayMin), skipDelayMax))

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -73,10 +74,9 @@ func (w *workflow) checkPath(f *seenFailure) {
 	if !f.isIncomplete() || f.step.record.Next == "" || f.step.record.Next == f.next {
 		return
 	}
-	w.abort(Bury(fmt.Errorf("a replay could not fully rebuild the error of the step %q, and the "+
-		"handler has not gone on to %.60q as before. Handle the error inside the step, and return a "+
-		"value that describes it. To run the step again, run: holdfast jobs kick %d --step %s",
-		f.name, f.step.record.Next, w.job.ID, shellWord(f.name))))
+	why := fmt.Sprintf("a replay could not fully rebuild the error of the step %q, and the handler "+
+		"has not gone on to %.60q as before", f.name, f.step.record.Next)
+	w.abort(Bury(errors.New(misledAdvice(why, kickOf(w.job.ID, f.name)))))
 }
 
 // warnOfMissingFields warns whether or not the handler reads them, which Go cannot see.
@@ -300,16 +300,15 @@ func (e *advised) Unwrap() error { return e.cause }
 func (e *advised) Error() string { return cut(fmt.Sprint(e.cause), 380) + ". " + e.advice }
 
 func sagaAdvice(step string, job uint64) string {
-	return fmt.Sprintf("The handler has acted on the failure of the step %q, so a retry or a "+
-		"kick does not repeat it. To run it again, return holdfast.Retry(err) from the handler, or "+
-		"run: holdfast jobs kick %d --step %s", step, job, shellWord(step))
+	return undoAdvice(step, "return holdfast.Retry(err) from the handler", kickOf(job, step))
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:@-]+$`)
 
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
+// kickOf returns the shell command that makes the job forget a failed step or a patch.
+func kickOf(job uint64, step string) string {
+	if !plainWord.MatchString(step) {
+		step = "'" + strings.ReplaceAll(step, "'", `'\''`) + "'"
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return kickCommand(fmt.Sprint(job), step)
 }

@@ -17,7 +17,6 @@ import (
 const (
 	storedErrorsMax   = 8 // Of one error's tree.
 	errorTextBytesMax = 2000
-	errorFieldsMax    = 32
 	fieldBytesMax     = 256
 	wholeValue        = "value" // The only field of an error that is a scalar itself.
 )

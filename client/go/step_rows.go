@@ -12,13 +12,8 @@ import (
 const (
 	stepRowsMax = 20_000 // The server's limit for one job.
 
-	receivesNote  = "receives" // The name of the note with the awaited messages.
-	branchesNote  = "branches" // The name of a note with steps that came after a suspension.
-	unstoredNote  = "unstored" // The text of the note for a step whose errors are not stored.
-	timeoutSuffix = ":timeout" // Ends the name of the timer of a call or receive.
-	carriedAbort  = "carried"  // The name of an ON_ABORT row from before a restart.
+	branchesNote = "branches" // The name of a note with steps that came after a suspension.
 
-	receiveCountNote = "receive_count" // The name of the note with the number of begun receives.
 )
 
 // A position orders results by their log time, and then by their rows.

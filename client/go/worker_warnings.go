@@ -52,7 +52,7 @@ func (c *collector) warnOfAttempts(queue *pb.Queue, err error) {
 	}
 	switch failure, failed := errors.AsType[*Error](err); {
 	case c.options.MaxJobs == 1, failed && failure.Reason != "NOT_PERMITTED":
-	case attemptLimit(c.w, queue, err) == 1:
+	case limitsOf(c.w, queue, err).lowest() == 1:
 		warn(warnings.BulkRunsAlone)
 	case failed:
 		warn(warnings.BulkAttemptsUnknown)

@@ -20,8 +20,6 @@ import (
 // How long a job waits after its steps could not be read or stored.
 const stepsRetryDelay = 2 * time.Second
 
-const automaticNameMax = 180 // Leaves room for a counter and an index.
-
 // ErrSuspended means that the job waits for children, timers or messages. Return it from the
 // handler, which later runs again from the top.
 //

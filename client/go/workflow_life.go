@@ -14,12 +14,6 @@ import (
 	"holdfast.example/holdfast/internal/warnings"
 )
 
-const (
-	pathAttribute   = "holdfast-path" // A child's step key, unless its parent's id gives that.
-	stepKeyBytesMax = 200
-	receivedIDsMax  = 1000
-)
-
 var keyEscaper = strings.NewReplacer("%", "%25", "/", "%2F", "@", "%40")
 
 // StepKey returns an idempotency key of at most 200 bytes for a step. It consists of the root's id
@@ -37,7 +31,8 @@ func joinKey(base, name string) string {
 	if len(key) <= stepKeyBytesMax {
 		return key
 	}
-	return fmt.Sprintf("%s/%.16x", key[:strings.IndexAny(key, "/@")], sha256.Sum256([]byte(key)))
+	hash := sha256.Sum256([]byte(key))
+	return fmt.Sprintf("%s/%x", key[:strings.IndexAny(key, "/@")], hash[:stepKeyHashBytes])
 }
 
 // Patched returns false for a job that had already passed this point when the call was deployed,
@@ -178,7 +173,7 @@ func (w *workflow) restartRows() []*pb.Step {
 				&pb.Step{Kind: row.Kind, Name: row.Name, Result: row.Result, MessageId: row.MessageId})
 		}
 	}
-	rows[0].ReceivedIds = ids[max(len(ids)-receivedIDsMax, 0):]
+	rows[0].ReceivedIds = ids[max(len(ids)-receivedIdsMax, 0):]
 	if len(w.aborts) > 0 {
 		rows = append(rows, w.abortRow(carriedAbort))
 	}

@@ -48,6 +48,7 @@ holdfast_python_test(
     data = [
         "//:package.json",
         "//client/node:sources",
+        "//client/rules:cases",
         "//docs:node.md",
         "//proto/google/rpc:sources",
         "//proto/holdfast/manage/v1:sources",
@@ -72,6 +73,7 @@ holdfast_python_test(
     data = [
         "//:README.md",
         "//client/python:sources",
+        "//client/rules:cases",
         "//docs:clients.md",
         "//docs:python.md",
         "//docs:scaling.md",

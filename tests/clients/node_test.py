@@ -73,7 +73,7 @@ def main(holdfast):
     with tempfile.TemporaryDirectory(prefix="holdfast-node-",
                                      dir=os.environ.get("TEST_TMPDIR")) as name:
         root = pathlib.Path(name)
-        for part in (PACKAGE, "proto", "docs"):
+        for part in (PACKAGE, "client/rules", "proto", "docs"):
             # Copies, as Bazel's files are links to elsewhere, which Node would follow.
             shutil.copytree(part, root / part, ignore=shutil.ignore_patterns(
                 "node_modules", "dist", "generated"))

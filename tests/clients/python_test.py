@@ -29,7 +29,7 @@ ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots", "pickles", "step_parts",
-                "declared")
+                "declared", "rules")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "foreign", "slow",

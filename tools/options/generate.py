@@ -12,7 +12,7 @@ import sys
 import textwrap
 from collections.abc import Mapping
 
-from tools.options import aio, job_fields_cpp, job_options, limits, new_fields, warning_table
+from tools.options import aio, job_fields_cpp, job_options, limits, new_fields, rules, warning_table
 from tools.options.job_fields import read_job_fields
 from tools.options.table import (
     DAY_US,
@@ -294,6 +294,7 @@ def main() -> int:
             **job_options.outputs(fields),
             **new_fields.outputs(fields, options),
             **limits.outputs(),
+            **rules.outputs(),
             **warning_table.outputs(),
             **aio.outputs(),
         }

@@ -54,9 +54,7 @@ test('endpoints are hosts with ports, in one text or several', () => {
   assert.throws(() => parseEndpoints('redis://u:secret,x@a'), /is not shown/);
 });
 
-test('the wait doubles up to a day, a quarter more or less', () => {
-  const exact = (failures) => waitMs('2s', failures, () => 0.5);
-  assert.deepEqual([1, 2, 3, 17, 1_000].map(exact), [2_000, 4_000, 8_000, 86_400_000, 86_400_000]);
+test('the wait is a quarter more or less, unless a function gives it', () => {
   assert.deepEqual(
     [0, 1].map((random) => waitMs('2s', 1, () => random)),
     [1_500, 2_500],

@@ -1,11 +1,11 @@
 // A job in the hands of a handler.
 
+import * as rules from '../model/rules';
 import { format } from 'node:util';
 import { AttemptNotes } from './attempt_notes';
 import type { Cancellation } from './cancellation';
 import { PLAIN_JSON } from '../model/codec';
 import { DurableJob } from './workflow/durable_job';
-import { PATH_ATTRIBUTE } from './workflow/step_key';
 import { fromDuration, fromTimestamp, toDuration, toTimestamp } from '../model/duration';
 import type { Report } from './events';
 import { type FollowUpOptions, append, encodeFollowUp } from '../model/follow_ups';
@@ -78,6 +78,8 @@ export class Job<T = unknown> extends DurableJob {
   readonly createdAt: Date;
   /** @internal Those that count toward its attempts. A stored step resets them. */
   countedFailures: number;
+  /** @internal Its losses since it last stored a value. */
+  countedLosses: number;
   /** @internal The beginning of its step keys, if its parent has set one. */
   readonly path: string | undefined;
   /** @internal */
@@ -136,10 +138,11 @@ export class Job<T = unknown> extends DurableJob {
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
     this.failures = this.countedFailures = message.failures ?? 0;
+    this.countedLosses = message.losses ?? 0;
     this.priority = message.priority ?? 0;
     this.attributes = message.attributes ?? {};
-    if (message.parentId && PATH_ATTRIBUTE in this.attributes) {
-      const { [PATH_ATTRIBUTE]: path, ...own } = this.attributes;
+    if (message.parentId && rules.PATH_ATTRIBUTE in this.attributes) {
+      const { [rules.PATH_ATTRIBUTE]: path, ...own } = this.attributes;
       [this.path, this.attributes] = [path, own];
     }
     this.typedAttributes = fromTypedMessages(message.typedAttributes);

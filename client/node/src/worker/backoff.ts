@@ -1,6 +1,7 @@
 // When a failed job is tried again, where its queue has no retry policy: the server would try it
 // again at once, without end.
 
+import * as rules from '../model/rules';
 import { type Span, describe, fromDuration, toMs, toWaitMs } from '../model/duration';
 import type { HoldfastError } from '../model/errors';
 import { GroupFailure, type Queue, type RetryPolicy } from '../generated/holdfast/v1/queue';
@@ -35,11 +36,9 @@ export interface Policy {
   readAt: number;
 }
 
-const DEFAULT_BACKOFF = '2s';
-const DEFAULT_MAX_ATTEMPTS = 25;
-const WAIT_MS_MAX = 86_400_000;
 const JITTER = 0.25;
-const POLICY_KNOWN_MS = 60_000;
+/** @internal */
+export const POLICY_KNOWN_MS = 60_000;
 const READ_AGAIN_MS = 250;
 /**
  * Each read lasts for the client's timeout. Then work goes on without the policy.
@@ -53,7 +52,10 @@ export const READS_MAX = 4;
  */
 export function waitMs(backoff: Backoff, failures: number, random: () => number): number {
   if (typeof backoff === 'function') return toWaitMs(backoff(failures), 'backoff');
-  const exact = Math.min(WAIT_MS_MAX, toMs(backoff, 'backoff') * 2 ** Math.min(failures - 1, 60));
+  const exact = Math.min(
+    rules.LONGEST_BACKOFF_MS,
+    toMs(backoff, 'backoff') * 2 ** Math.min(failures - 1, 60),
+  );
   return exact * (1 - JITTER + 2 * JITTER * random());
 }
 
@@ -90,7 +92,7 @@ export class RetryRules {
       if (!policy.isHidden) this.warnIfIgnored(job, policy.retryPolicy);
       return verdict;
     }
-    const { maxAttempts = DEFAULT_MAX_ATTEMPTS } = this.options;
+    const { maxAttempts = rules.DEFAULT_MAX_ATTEMPTS } = this.options;
     if (policy !== undefined && maxAttempts > 0 && job.countedFailures + 1 >= maxAttempts) {
       const detail = `The worker's maxAttempts is ${maxAttempts}.`;
       if (policy.deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
@@ -100,16 +102,20 @@ export class RetryRules {
   }
 
   /** False if the queue's policy cannot be read. */
-  async isLastAttempt({ queue, countedFailures }: Job): Promise<boolean> {
-    return countedFailures + 1 >= ((await this.policyOf(queue))?.attemptsMax ?? Infinity);
+  async isLastAttempt({ queue, countedFailures, countedLosses }: Job): Promise<boolean> {
+    const { attemptsMax = Infinity, retryPolicy } = (await this.policyOf(queue)) ?? {};
+    // Losses count only toward the queue's limit.
+    const limit = Math.min(attemptsMax, (retryPolicy?.maxAttempts || Infinity) - countedLosses);
+    return countedFailures + 1 >= limit;
   }
 
   /** About how long the job would wait if it failed now. */
   backoffMs(job: Job, { serverDecides, retryPolicy }: Policy): number {
     if (!serverDecides) return this.ownWait(job).delayMs;
     const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
-    const growth = ((multiplierPercent || 200) / 100) ** Math.min(job.countedFailures, 60);
-    return Math.min(fromDuration(backoffMin) * growth, fromDuration(backoffMax) || Infinity);
+    const growth = ((multiplierPercent || 200) / 100) ** job.countedFailures;
+    const ms = fromDuration(backoffMin) * Math.min(growth, Number.MAX_SAFE_INTEGER);
+    return Math.min(ms, fromDuration(backoffMax) || rules.LONGEST_BACKOFF_MS);
   }
 
   /** The queue's policy as it is now. Undefined: a later read may find it. Never rejects. */
@@ -145,7 +151,7 @@ export class RetryRules {
     const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
     const isEmpty = !retryPolicy.maxAttempts && waits === 0;
     const serverDecides = isHidden ? !chosen : !isEmpty && (!retryPolicyIsDefault || !chosen);
-    const own = serverDecides ? 0 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS);
+    const own = serverDecides ? 0 : (maxAttempts ?? rules.DEFAULT_MAX_ATTEMPTS);
     const attemptsMax = Math.min(retryPolicy.maxAttempts || Infinity, own || Infinity);
     const runsGoOn = queue?.groupRuns === true && queue.groupFailure === GroupFailure.NEXT;
     const readAt = performance.now();
@@ -153,12 +159,12 @@ export class RetryRules {
   }
 
   private ownWait({ countedFailures: failures }: Job): { delayMs: number; error?: unknown } {
-    const { backoff = DEFAULT_BACKOFF } = this.options;
+    const { backoff = rules.FIRST_BACKOFF_MS } = this.options;
     try {
       return { delayMs: waitMs(backoff, failures + 1, this.random) };
     } catch (error) {
       // A function of the program's own threw, or returned no length of time.
-      return { error, delayMs: waitMs(DEFAULT_BACKOFF, failures + 1, this.random) };
+      return { error, delayMs: waitMs(rules.FIRST_BACKOFF_MS, failures + 1, this.random) };
     }
   }
 

@@ -66,7 +66,7 @@ export class JobRows implements StepKeeper {
     if (!isEmpty(change)) {
       const count = await this.holder.addSteps(held, change);
       if (count > 0 && steps.some(({ kind }) => kind === StepKind.VALUE))
-        held.job.countedFailures = 0;
+        held.job.countedFailures = held.job.countedLosses = 0;
       if (count === 0 || (!readsBack && count === known.rows.length + steps.length)) {
         // No timer is running, so this time puts the rows in the same order as their real one.
         for (const row of steps) row.logMicros = known.nowMicros;

@@ -10,13 +10,13 @@ import asyncio
 import contextvars
 import itertools
 import json
-import shlex
 import sys
 import threading
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Any, Callable
 
+from .._model import _rules as rules
 from .._model._protocol import messages
 from ._child_calls import Calls
 from ._failures import attach_report, describe_error
@@ -25,11 +25,10 @@ from ._probes import works
 from ._results import JSON
 from ._run import Run, running_task, text_row
 from ._step_errors import find_class
-from ._step_names import Names
+from ._step_names import Names, kick_command
 from ._step_rows import ERROR, RESET, ChildFailed, ReceiveTimeout
 from ._waits import First, Wait
 
-UNSTORED = "unstored"  # the note by which 0.4.0 stopped storing the errors of a step
 _QUOTE_MAX = 150  # characters of an error, so that the advice fits into the failure's message
 _numbers = itertools.count()
 # The failures that this task or thread has received. The tasks that it creates inherit them.
@@ -79,10 +78,7 @@ def _causes(error: BaseException | None, *, implicit: bool) -> set[int]:
 
 
 def misled(what: str, job_id: int, step: str) -> Callable[[], Bury]:
-    why = (
-        f"{what}. Catch the error inside the step, and return a value that describes it. To run "
-        f"the step again, run: holdfast jobs kick {job_id} --step {shlex.quote(step)}"
-    )
+    why = rules.misled_advice(what, kick_command(job_id, step))
     return lambda: Bury(why)
 
 
@@ -118,7 +114,9 @@ class Caught:
             self._unstored[failure] = None
 
     def _can_store(self, failure: Failure) -> bool:
-        return self._run.allows_waits and self._history.notes.get(failure.name) != UNSTORED
+        return (
+            self._run.allows_waits and self._history.notes.get(failure.name) != rules.UNSTORED_NOTE
+        )
 
     def go_on(self, name: str, before: int) -> None:
         """The calling branch begins something with this name, after `before` other names."""
@@ -278,12 +276,9 @@ class Caught:
 
     def _burial(self, error: BaseException, failure: Failure) -> Bury:
         report, name = describe_error(error), failure.name
-        burial = Bury(
-            f"{report['message'][:_QUOTE_MAX]}. The handler has acted on the failure of the step "
-            f"{name!r}, so a retry or a kick does not repeat it. To run it again, raise Retry "
-            f"from that error, or run: holdfast jobs kick {self._run.job.id} "
-            f"--step {shlex.quote(name)}"
-        )
+        kick = kick_command(self._run.job.id, name)
+        advice = rules.undo_advice(name, "raise Retry from that error", kick)
+        burial = Bury(f"{report['message'][:_QUOTE_MAX]}. {advice}")
         attach_report(burial, {**report, "message": str(burial)})
         return burial
 

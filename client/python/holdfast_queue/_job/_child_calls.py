@@ -13,6 +13,7 @@ from typing import Any, Callable, NamedTuple
 from uuid import UUID
 
 from .._model import _checks
+from .._model import _rules as rules
 from .._model._codecs import PLAIN_JSON
 from .._model._job_rules import check_job, check_queue, plain_bytes
 from .._model._limits import ATTRIBUTE_BYTES_MAX, ATTRIBUTES_MAX
@@ -20,7 +21,7 @@ from .._model._protocol import OUTCOME_CANCELLED, messages
 from .._model._specs import Item
 from ._run import Run
 from ._step_history import Position
-from ._step_names import BASE_BYTES_MAX, PATH, Names, StepMismatch, checked_name, step_key
+from ._step_names import Names, StepMismatch, checked_name, step_key
 from ._step_rows import END, ChildFailed, child_failed
 from ._waits import AT_ONCE, Timer, Wait
 
@@ -171,7 +172,7 @@ class Caller:
         return Succeeded(self._run, name, history.decided[step])
 
     def add(self, order: Order) -> Calls:
-        base = order.queue[:BASE_BYTES_MAX]
+        base = order.queue[: rules.AUTOMATIC_NAME_BYTES_MAX]
         name = self._names.automatic(base) if order.name is None else checked_name(order.name)
         # A snapshot turns every buffer into bytes, which another codec may encode differently.
         copy, specs = snapshot(order.items) if self._run.codec is PLAIN_JSON else None, None
@@ -218,10 +219,10 @@ class Caller:
         )
         if job.parent_id or history.restarts:
             path = step_key(job, history.restarts, step.removesuffix(history.suffix))
-            size = plain_bytes({**spec.attributes, PATH: path})
+            size = plain_bytes({**spec.attributes, rules.PATH_ATTRIBUTE: path})
             count = len(spec.attributes) + len(spec.typed_attributes)
             if count < ATTRIBUTES_MAX and size <= ATTRIBUTE_BYTES_MAX:
-                child.job.attributes[PATH] = path
+                child.job.attributes[rules.PATH_ATTRIBUTE] = path
         return child
 
     def _stored_digest(self, name: str) -> str:
@@ -255,7 +256,9 @@ class Caller:
             return name
         # Threads, and the libraries of 0.3.0, number the calls of branches in another order.
         end = re.escape(("[0]" if order.is_map else "") + self._history.suffix)
-        pattern = re.compile(rf"({re.escape(order.queue[:BASE_BYTES_MAX])}(#\d+)?){end}")
+        pattern = re.compile(
+            rf"({re.escape(order.queue[: rules.AUTOMATIC_NAME_BYTES_MAX])}(#\d+)?){end}"
+        )
         for stored, row in self._history.calls.items():
             found = pattern.fullmatch(stored) if row.digest == digests[0] else None
             if found and found[1] not in self._names.used and not first_change(found[1]):

@@ -19,6 +19,7 @@ import threading
 from collections.abc import Generator, Sequence
 from typing import TYPE_CHECKING, Any, Callable, Generic, NoReturn
 
+from .._model import _rules as rules
 from .._model._declared import as_declared
 from .._model._protocol import messages
 from .._model._steps import Steps
@@ -27,8 +28,7 @@ from ._child_calls import Caller, Calls, Order, Succeeded
 from ._outcomes import HandlerCancelled, Retry, Return, Skip, Suspended
 from ._results import Result
 from ._run import Run, running_task
-from ._step_history import TIMEOUT
-from ._step_names import BASE_BYTES_MAX, DuplicateStep, Names, StepMismatch, checked_name
+from ._step_names import DuplicateStep, Names, StepMismatch, checked_name
 from ._step_rows import ON_ABORT, ChildFailed, ReceiveTimeout
 from ._waits import First, Mailbox, Receive, Timer, Wait
 
@@ -149,7 +149,11 @@ class Flow:
         return FlowHandle(self.run.job, self, wait)
 
     def _limit(self, name: str, when: dict[str, Any] | None) -> Timer | None:
-        return None if when is None else Timer(self.run, checked_name(name + TIMEOUT), when)
+        return (
+            None
+            if when is None
+            else Timer(self.run, checked_name(name + rules.TIMEOUT_SUFFIX), when)
+        )
 
     # --- What the handler begins. `when` and `timeout` are the fields of a TIMER row.
 
@@ -184,7 +188,9 @@ class Flow:
         return sleep(self.run.job) if running_task() else handle.result()
 
     def receive(self, message: str, timeout: dict[str, Any] | None) -> Handle:
-        base = f"receive:{message}".encode()[:BASE_BYTES_MAX].decode(errors="ignore")
+        base = f"receive:{message}".encode()[: rules.AUTOMATIC_NAME_BYTES_MAX].decode(
+            errors="ignore"
+        )
         with self.run.lock:
             name, mailbox = self._begin(None, base), self._ending.mailbox(message)
             self.run.receives += 1

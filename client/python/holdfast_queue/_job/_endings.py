@@ -8,6 +8,7 @@ import logging
 from collections.abc import Awaitable
 from typing import Any, Callable
 
+from .._model import _rules as rules
 from .._model._protocol import COMPLETE_BURY, COMPLETE_SUSPEND, messages
 from .._model._steps import Alarm, Step, Steps
 from ._caught import Caught
@@ -16,14 +17,12 @@ from ._outcomes import Suspended, leaves
 from ._paths import Paths
 from ._run import Run
 from ._scheduler import off_loop
-from ._step_history import CARRIED
 from ._step_rows import MESSAGE, ON_ABORT, RESET, RESTART, ChildFailed
 from ._waits import Mailbox
 
 log = logging.getLogger("holdfast_queue")
 
 _STEPS_CHECK_S = 0.02
-_MESSAGE_IDS_MAX = 1000
 _ROWS_BESIDE_MAX = 1000  # pending rows that travel with a suspension
 
 
@@ -213,7 +212,9 @@ class Ending:
         history = self._history
         unread = [history.rows[index] for index in self._unread()]
         unread_ids = {row.message_id for row in unread}
-        ids = [one for one in history.message_ids if one not in unread_ids][-_MESSAGE_IDS_MAX:]
+        ids = [one for one in history.message_ids if one not in unread_ids][
+            -rules.RECEIVED_IDS_MAX :
+        ]
         facts = {**self.restart, "restarts": history.restarts + 1, "received_ids": ids}
         rows = [messages.Step(kind=RESTART, name="restart", **facts)]
         for row in [] if self._run.job._allows_unread_rows else unread:
@@ -222,7 +223,9 @@ class Ending:
                 messages.Step(kind=MESSAGE, name=row.name, result=data, message_id=row.message_id)
             )
         if self.on_abort is not None:
-            rows.append(messages.Step(kind=ON_ABORT, name=CARRIED, on_abort=self.on_abort))
+            rows.append(
+                messages.Step(kind=ON_ABORT, name=rules.CARRIED_ABORT, on_abort=self.on_abort)
+            )
         return rows
 
     def free(self) -> None:

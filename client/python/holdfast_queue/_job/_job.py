@@ -12,6 +12,7 @@ from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, NoReturn
 
 from .._model import _checks
+from .._model import _rules as rules
 from .._model._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from .._model._checks import wrong_type
 from .._model._codecs import PLAIN_JSON, Codec
@@ -38,7 +39,7 @@ from ._remains import free_frames
 from ._results import NO_RESULT, encode_data
 from ._run import Store
 from ._step_history import History
-from ._step_names import PATH, checked_name, step_key
+from ._step_names import checked_name, step_key
 from ._tracing import trace_attributes
 from ._waits import after, at_or_after
 
@@ -407,7 +408,7 @@ class Job(Generic[J]):
     def patched(self, name: str) -> bool:
         """False if this job passed this point before the code had the call. Replays agree."""
         flow = self._with_waits("job.patched")
-        return flow.patched(checked_name(f"patched:{checked_name(name)}"))
+        return flow.patched(checked_name(rules.PATCH_PREFIX + checked_name(name)))
 
     def defer(self, function: Callable[[], Any]) -> None:
         """Calls `function` when this run ends or is suspended. The last one comes first.
@@ -567,7 +568,7 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         job._handed = list(message.steps), message.steps_offset, count, message.log_micros
         job._resends_children = message.resend_children
     if job.parent_id:
-        job._path = job.attributes.pop(PATH, "")
+        job._path = job.attributes.pop(rules.PATH_ATTRIBUTE, "")
     job._keeps_record = message.keeps_record
     job._needs_result = bool(job._keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)

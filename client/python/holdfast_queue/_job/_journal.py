@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from typing import Any
 
+from .._model import _rules as rules
 from .._model._errors import HoldfastError
 from .._model._limits import CHILDREN_MAX
 from .._model._protocol import COMPLETE_SUSPEND, messages
@@ -13,7 +14,6 @@ from ._child_calls import Calls
 from ._outcomes import Bury
 from ._paths import Paths
 from ._run import Run, text_row
-from ._step_history import RECEIVE_COUNT, RECEIVES
 from ._step_rows import ATTEMPT, CANCEL, FIRED, NOTE, SLEEP, TIMER
 from ._waits import First, Receive, Timer, Wait
 
@@ -233,9 +233,11 @@ class Journal:
         names = sorted({wait.mailbox.name for wait in waits if isinstance(wait, Receive)})
         text = "\n".join(names[:_NOTED_NAMES_MAX])
         if names and self._run.receives > max(self._history.receives, 1):
-            self._run.pending.append(text_row(NOTE, RECEIVE_COUNT, str(self._run.receives)))
-        if text != self._history.notes.get(RECEIVES, ""):
-            self._run.pending.append(text_row(NOTE, RECEIVES, text))
+            self._run.pending.append(
+                text_row(NOTE, rules.RECEIVE_COUNT_NOTE, str(self._run.receives))
+            )
+        if text != self._history.notes.get(rules.RECEIVES_NOTE, ""):
+            self._run.pending.append(text_row(NOTE, rules.RECEIVES_NOTE, text))
 
     def _is_lone_sleep(self, waits: list[Wait]) -> bool:
         if len(waits) != 1 or not isinstance(sleep := waits[0], Timer) or self._history.open:

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from types import FrameType
 from typing import Any, Callable
 
+from .._model import _rules as rules
 from .._model._durations import Duration, describe, seconds
 from .._model._forks import jitter
 from .._model._limits import DELAY_MAX_S, HOLD_MAX_S
@@ -253,9 +254,9 @@ class Backoff:
     chosen_attempts: the limit that the program has set, or 0. chosen_wait: it has set `first`.
     """
 
-    max_attempts: int = 25
-    first: float | Callable[[int], Duration] = 2.0
-    longest: float = 86400.0
+    max_attempts: int = rules.DEFAULT_MAX_ATTEMPTS
+    first: float | Callable[[int], Duration] = float(rules.FIRST_BACKOFF_S)
+    longest: float = float(rules.LONGEST_BACKOFF_S)
     chosen: bool = True
     chosen_attempts: int = 0
     chosen_wait: bool = False
@@ -268,7 +269,7 @@ class Backoff:
                 return min(seconds(first(failures), "the result of backoff"), DELAY_MAX_S)
             except BaseException:  # It must not end the thread that settles jobs.
                 log.exception("the backoff function failed, so the default backoff applies")
-                first = 2.0
+                first = rules.FIRST_BACKOFF_S
         wait = min(self.longest, first * 2.0 ** min(failures - 1, 60))
         return float(wait * jitter.uniform(1 - spread, 1 + spread))
 

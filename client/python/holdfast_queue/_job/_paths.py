@@ -6,22 +6,19 @@ import bisect
 import itertools
 import json
 import math
-import shlex
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
+from .._model import _rules as rules
 from . import _step_rows as kinds
 from ._child_calls import Calls
 from ._outcomes import Bury, Snooze
 from ._results import JSON
 from ._run import Run, text_row
-from ._step_history import BEFORE_PATCH, DOUBTED, PASSED, PATCHED, RECEIVE_COUNT, RECEIVES, SKIPPED
-from ._step_names import Names
+from ._step_names import Names, kick_command
 from ._waits import First, Receive, Timer, Wait
 
 BRANCH_GRACE_S = 1.0  # for another branch to reach a patch
-_DELAY_MIN_S, _DELAY_MAX_S, _BURY_AFTER_S = 1, 60, 3600
-_EARLIER_NAMES_MAX = 100
 _OF_WORK_DONE = (kinds.VALUE, kinds.ATTEMPT, kinds.RESET)
 
 
@@ -52,7 +49,9 @@ class Paths:
         is_entered = not self.is_behind
         if not is_entered:
             self._guess = self._guess or patch
-            self._tries_true = is_entered = self._history.notes.get(DOUBTED) == self._guess
+            self._tries_true = is_entered = (
+                self._history.notes.get(rules.DOUBTED_NOTE) == self._guess
+            )
         self._run.pending.append(_choice(patch, is_entered=is_entered))
         if is_entered:
             self._note_earlier_names()
@@ -101,7 +100,7 @@ class Paths:
     def _note_passed(self, patch: str) -> None:
         if patch not in self._history.passed and patch not in self._noted:
             self._noted.add(patch)
-            self._run.pending.append(text_row(kinds.NOTE, PASSED, patch))
+            self._run.pending.append(text_row(kinds.NOTE, rules.PASSED_NOTE, patch))
 
     def _first_rows(self, waits: Iterable[Wait]) -> Iterator[float]:
         history = self._history
@@ -117,23 +116,31 @@ class Paths:
 
     def _names_before(self, index: int) -> list[str]:
         notes = self._history.rows[index + 1 : index + 2]
-        is_there = notes and notes[0].kind == kinds.NOTE and notes[0].name == BEFORE_PATCH
+        is_there = notes and notes[0].kind == kinds.NOTE and notes[0].name == rules.EARLIER_NOTE
         return notes[0].result.value.decode(errors="replace").split("\n") if is_there else []
 
     def _has_reached_follower(self, index: int) -> bool:
         earlier: set[str] = set()  # of later patches too
         for row in itertools.islice(self._history.rows, index + 1, None):
             name = self._history.name_in(row)
-            if name and not name.startswith(PATCHED) and name.partition("[")[0] not in earlier:
+            if (
+                name
+                and not name.startswith(rules.PATCH_PREFIX)
+                and name.partition("[")[0] not in earlier
+            ):
                 return name in self._names.used
             text = row.result.value.decode(errors="replace") if row.kind == kinds.NOTE else ""
-            if row.name == BEFORE_PATCH:
+            if row.name == rules.EARLIER_NOTE:
                 earlier.update(text.split("\n"))
             # A receive may have begun before the patch, so reaching it proves nothing.
-            elif row.name == RECEIVES and text:
+            elif row.name == rules.RECEIVES_NOTE and text:
                 if not all(message in self._asked for message in text.split("\n")):
                     return False
-            elif row.name == RECEIVE_COUNT and text.isdecimal() and self._run.receives < int(text):
+            elif (
+                row.name == rules.RECEIVE_COUNT_NOTE
+                and text.isdecimal()
+                and self._run.receives < int(text)
+            ):
                 return False
         return True
 
@@ -143,42 +150,35 @@ class Paths:
             name.partition("[")[0]
             for name, wait in self._names.used.items()
             if name not in self._history.reached
-            and not name.startswith(PATCHED)
+            and not name.startswith(rules.PATCH_PREFIX)
             and not (isinstance(wait, Receive) and wait.limit is None)
             and not (isinstance(wait, Calls) and not wait.unsent)
         )
-        if names := list(dict.fromkeys(unstored))[-_EARLIER_NAMES_MAX:]:
-            self._run.pending.append(text_row(kinds.NOTE, BEFORE_PATCH, "\n".join(names)))
+        if names := list(dict.fromkeys(unstored))[-rules.EARLIER_NAMES_MAX :]:
+            self._run.pending.append(text_row(kinds.NOTE, rules.EARLIER_NOTE, "\n".join(names)))
 
     def give_up(self, patch: str) -> None:
         """Makes the run end without anything that its code has begun."""
         run, history, job = self._run, self._history, self._run.job
         run.pending = [row for row in run.pending if row.kind in _OF_WORK_DONE]
         if patch == self._guess:
-            doubt = text_row(kinds.NOTE, DOUBTED, patch)
+            doubt = text_row(kinds.NOTE, rules.DOUBTED_NOTE, patch)
             run.pending.append(_choice(patch, is_entered=False) if self._tries_true else doubt)
             run.signal = lambda: Snooze(0)
             return
-        what = f"the patch {patch.removeprefix(PATCHED)!r}"
-        kick = f"holdfast jobs kick {job.id} --step {shlex.quote(patch)}"
+        name, kick = patch.removeprefix(rules.PATCH_PREFIX), kick_command(job.id, patch)
         if patch in self._names.used:
-            run.signal = lambda: Bury(
-                f"the job has entered {what}, but a worker without it has then taken another path. "
-                f"To continue on that path, run: {kick}"
-            )
+            run.signal = lambda: Bury(rules.disputed_advice(name, kick))
             return
-        attempt, _, first = history.notes.get(SKIPPED, "").partition(" ")
+        attempt, _, first = history.notes.get(rules.SKIPPED_NOTE, "").partition(" ")
         goes_on = attempt == str(job.attempt - 1) and first.isdecimal()
         began = min(int(first), len(history.rows)) if goes_on else len(history.rows)
         age = max(history.now - history.times[began], 0) / 1e6 if began < len(history.rows) else 0
-        run.pending.append(text_row(kinds.NOTE, SKIPPED, f"{job.attempt} {began}"))
-        run.warn("patch_skipped", f"Job {job.id} has entered {what}.")
-        why = (
-            f"the job has entered {what}, but for an hour no worker has had that code. Deploy it "
-            f"and kick the job. To let the present code continue instead, run: {kick}"
-        )
-        delay = min(max(age, _DELAY_MIN_S), _DELAY_MAX_S)
-        run.signal = lambda: Bury(why) if age >= _BURY_AFTER_S else Snooze(delay)
+        run.pending.append(text_row(kinds.NOTE, rules.SKIPPED_NOTE, f"{job.attempt} {began}"))
+        run.warn("patch_skipped", f"Job {job.id} has entered the patch {name!r}.")
+        why = rules.skipped_advice(name, kick)
+        delay = min(max(age, rules.SKIP_DELAY_MIN_S), rules.SKIP_DELAY_MAX_S)
+        run.signal = lambda: Bury(why) if age >= rules.SKIPS_LAST_MAX_S else Snooze(delay)
 
     def warn_of_replacement(self, *, has_returned: bool) -> None:
         """Finds a name that this run has used in place of a finished step that it never used."""

@@ -9,6 +9,7 @@ import threading
 import weakref
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, Protocol
 
+from .._model import _rules as rules
 from .._model._codecs import PLAIN_JSON
 from .._model._errors import HoldfastError, too_old
 from .._model._protocol import messages
@@ -87,7 +88,7 @@ class Run:
         self.commits: dict[str, Commit] = {}
         self.running = self.storing = self.changes = self.receives = 0
         self._unwound: dict[threading.Thread, Suspended] = {}
-        if "child_starts_over" in self.history.notes and len(self.history.rows) == 1:
+        if rules.STARTS_OVER_NOTE in self.history.notes and len(self.history.rows) == 1:
             self.warn("child_starts_over", f"The new child is job {job.id}.")
 
     @property

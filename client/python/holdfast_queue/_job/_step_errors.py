@@ -17,12 +17,12 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Callable, NoReturn
 
+from .._model import _rules as rules
 from ._failures import message_of
 from ._left_out import LeftOut, status_of
 from ._step_rows import StepFailed
 
 _MESSAGE_MAX = 2000
-_FIELDS_MAX = 32
 _TEXT_MAX = 256
 _CAUSES_MAX = 4
 _CLASSES_MAX = 256
@@ -85,12 +85,16 @@ def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
         for name, value in own.items()
         if _is_scalar(name) and _is_scalar(value) and not (value and _SENSITIVE.search(name))
     ]
-    fields, message, args = dict(kept[:_FIELDS_MAX]), message_of(error), list(error.args)
+    fields, message, args = (
+        dict(kept[: rules.ERROR_FIELDS_MAX]),
+        message_of(error),
+        list(error.args),
+    )
     facts: dict[str, Any] = {"type": _name_of(type(error)), "message": message[:_MESSAGE_MAX]}
     facts["fields"] = fields
     left_out = {name: value for name, value in own.items() if name not in fields}
     has_args = args == [message] if all(type(one) is str for one in args) else False
-    if not has_args and len(args) <= _FIELDS_MAX:
+    if not has_args and len(args) <= rules.ERROR_FIELDS_MAX:
         secrets = set(map(id, left_out.values()))
         has_args = all(_is_scalar(one) and id(one) not in secrets for one in args)
         facts |= {"args": args} if has_args else {"missing_args": len(args)}
@@ -98,7 +102,9 @@ def describe(error: BaseException, causes: int = _CAUSES_MAX) -> dict[str, Any]:
         return facts
     # C code reads the fields of built-in classes without checking their types.
     built_in = _slots(_built_in_base(type(error)))
-    names = [name for name in left_out if _is_scalar(name) and name not in built_in][:_FIELDS_MAX]
+    names = [name for name in left_out if _is_scalar(name) and name not in built_in][
+        : rules.ERROR_FIELDS_MAX
+    ]
     facts |= {"partial": True, "missing": {name: _kept_of(name, own[name]) for name in names}}
     if error.__cause__ is not None and causes:
         facts["cause"] = describe(error.__cause__, causes - 1)
@@ -197,7 +203,7 @@ def _instance(
     base = _built_in_base(kind)
     error: Exception = base.__new__(kind)
     args = facts.get("args", [facts["message"]])
-    if count := min(facts.get("missing_args", 0), _FIELDS_MAX):
+    if count := min(facts.get("missing_args", 0), rules.ERROR_FIELDS_MAX):
         args = [LeftOut("args", {}, on_read, facts["message"] if count == 1 else "")] * count
     BaseException.__init__(error, *args)
     slots, built_in = _slots(kind), _slots(base)

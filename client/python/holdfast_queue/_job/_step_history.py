@@ -5,20 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from .._model import _rules as rules
 from .._model._protocol import messages
 from . import _step_rows as kinds
 
 # Orders results: the log time in microseconds, the row's index, and a tie-breaker for errors.
 Position = tuple[float, ...]
-TIMEOUT = ":timeout"  # ends the name of the timer that limits a call or a receive
-CARRIED = "carried"  # names the ON_ABORT row that a restart has kept
-RECEIVES = "receives"  # the note that lists the messages for which a suspension waits
-RECEIVE_COUNT = "receive_count"  # the note that says how many receives a run has begun
-PATCHED = "patched:"  # begins the name of a patch's CHOICE
-BEFORE_PATCH = "before_patch"  # the note with the earlier names whose rows follow that CHOICE
-SKIPPED = "patch_skipped"  # the note of a run that has given its job back
-DOUBTED = "patch_doubted"  # the note that names a patch whose false branch missed stored rows
-PASSED = "patch_passed"  # the note that names a true patch whose call a worker has lacked
 _NAMING = (kinds.VALUE, kinds.SLEEP, kinds.ERROR, kinds.CHOICE, kinds.ATTEMPT)
 _ROW_OVERHEAD_BYTES = 1000
 
@@ -86,6 +78,9 @@ class History:
         index, kind, name = len(self.rows), row.kind, row.name
         self.rows.append(row)
         self.times.append(row.log_micros or self.now)
+        if kind == kinds.MESSAGE:  # A restart carries a whole backlog of them into each round.
+            self._index_message(row, index)
+            return
         if begun := self.name_in(row):
             self.reached.setdefault(begun, index)
         if kind == kinds.END:
@@ -97,7 +92,11 @@ class History:
                 self.open[name] = row.queue
         elif kind in (kinds.VALUE, kinds.SLEEP, kinds.ERROR, kinds.CHOICE):
             self.decided.setdefault(name, index)
-            if kind == kinds.CHOICE and name.startswith(PATCHED) and row.result.value == b"true":
+            if (
+                kind == kinds.CHOICE
+                and name.startswith(rules.PATCH_PREFIX)
+                and row.result.value == b"true"
+            ):
                 self.patches.setdefault(name, index)
         elif kind == kinds.RESET:
             self.forget(name)
@@ -108,10 +107,16 @@ class History:
         """The handler's name for what it has begun with this row, or ""."""
         kind, name = row.kind, str(row.name)
         if kind == kinds.TIMER:
-            return name.removesuffix(TIMEOUT).removesuffix(self.suffix)
+            return name.removesuffix(rules.TIMEOUT_SUFFIX).removesuffix(self.suffix)
         if kind == kinds.CALL:
             return name.removesuffix(self.suffix)
         return name if kind in _NAMING else ""
+
+    def _index_message(self, row: Any, index: int) -> None:
+        if (message_id := row.message_id) not in self.message_ids:
+            self.messages.setdefault(row.name, []).append(index)
+            if message_id:
+                self.message_ids[message_id] = None
 
     def _index_event(self, row: Any, index: int) -> None:
         kind, name = row.kind, row.name
@@ -124,29 +129,25 @@ class History:
             self.attempts.setdefault(name, []).append(index)
         elif kind == kinds.NOTE:
             self.notes[name] = row.result.value.decode(errors="replace")
-            if name == RECEIVES:
+            if name == rules.RECEIVES_NOTE:
                 for message in filter(None, self.notes[name].split("\n")):
                     self.awaited.setdefault(message, index)
-            elif name == PASSED:
+            elif name == rules.PASSED_NOTE:
                 self.passed.add(self.notes[name])
-            elif name == RECEIVE_COUNT and self.notes[name].isdecimal():
+            elif name == rules.RECEIVE_COUNT_NOTE and self.notes[name].isdecimal():
                 self.receives = int(self.notes[name])
-        elif kind == kinds.MESSAGE and row.message_id not in self.message_ids:
-            self.messages.setdefault(name, []).append(index)
-            if row.message_id:
-                self.message_ids[row.message_id] = None
         elif kind == kinds.RESTART:
             self.restarts, self.suffix = row.restarts, f"@{row.restarts}"
-        elif kind == kinds.ON_ABORT and name != CARRIED:
+        elif kind == kinds.ON_ABORT and name != rules.CARRIED_ABORT:
             self.aborts += 1
 
     def forget(self, name: str) -> None:
         for table in (self.decided, self.calls, self.open, self.timers, self.attempts):
             table.pop(name, None)
-        self.timers.pop(name + TIMEOUT, None)
+        self.timers.pop(name + rules.TIMEOUT_SUFFIX, None)
         self.patches.pop(name, None)
         self.passed.discard(name)
-        self.closed -= {name, name + TIMEOUT}
+        self.closed -= {name, name + rules.TIMEOUT_SUFFIX}
         self.failed.discard(name)
         self.checked_data.clear()
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import hashlib
+import shlex
 from typing import TYPE_CHECKING
 
 from .._model import _checks
+from .._model import _rules as rules
 from .._model._job_rules import label
 from .._model._limits import STEP_NAME_BYTES_MAX
 from ._run import Run
@@ -14,9 +16,6 @@ from ._waits import Wait
 if TYPE_CHECKING:
     from ._job import Job
 
-PATH = "holdfast-path"  # an attribute: the key of the call that has made this child
-BASE_BYTES_MAX = 180  # of an automatic name; leaves room for a counter and an index
-_KEY_BYTES_MAX = 200
 _NAME = label(STEP_NAME_BYTES_MAX)
 _ESCAPES = str.maketrans({"%": "%25", "/": "%2F", "@": "%40"})
 
@@ -36,12 +35,16 @@ def checked_name(name: object) -> str:
     return text
 
 
+def kick_command(job_id: int, name: str) -> str:
+    return rules.kick_command(str(job_id), shlex.quote(name))
+
+
 def _below(path: str, name: str) -> str:
     key = f"{path}/{name.translate(_ESCAPES)}"
-    if len(key.encode()) <= _KEY_BYTES_MAX:
+    if len(key.encode()) <= rules.STEP_KEY_BYTES_MAX:
         return key
     root = key.partition("/")[0].partition("@")[0]
-    return f"{root}/{hashlib.sha256(key.encode()).hexdigest()[:32]}"
+    return f"{root}/{hashlib.sha256(key.encode()).digest()[: rules.STEP_KEY_HASH_BYTES].hex()}"
 
 
 def step_key(job: Job, restarts: int, name: str) -> str:

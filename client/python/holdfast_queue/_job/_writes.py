@@ -8,16 +8,10 @@ import re
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
-# The Spring starter has the same rules.
-_TEXT = re.compile(r"(?s)'[^']*'|/\*.*?\*/|--[^\n]*")
-_WRITE = re.compile(r"(?i)\s*(INSERT|UPDATE|DELETE|MERGE|REPLACE|CREATE|ALTER|DROP|TRUNCATE)\b")
-_READ = re.compile(r"(?i)[\s(]*(SELECT|WITH|SHOW|SAVEPOINT|RELEASE|ROLLBACK TO)\b")
-# A second statement, a write inside a query, or a function that is not known to be pure.
-_DOUBT = re.compile(
-    r"(?i);\s*\S|\b(INTO|DELETE|(?<!FOR )(?<!KEY )UPDATE)\b|\b(?!(SELECT|FROM|JOIN|ON|USING"
-    r"|WHERE|AND|OR|NOT|IN|ANY|ALL|EXISTS|AS|BY|HAVING|UNION|WHEN|THEN|ELSE|OVER|FILTER|CAST"
-    r'|COALESCE|COUNT|SUM|MIN|MAX|AVG|LOWER|UPPER|NOW)\b)\w+["`]?\s*\('
-)
+from .._model import _rules as rules
+
+_TEXT, _WRITE = re.compile(rules.SQL_TEXT), re.compile(rules.SQL_WRITE)
+_READ, _DOUBT = re.compile(rules.SQL_READ), re.compile(rules.SQL_DOUBT)
 _COMMIT = re.compile(r"(?i)(^|;)\s*COMMIT\b|^\s*END\b")
 _ROLLBACK = re.compile(r"(?i)\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*")
 _DDL = r"(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY\b)|ALTER|RENAME|TRUNCATE|GRANT|REVOKE"

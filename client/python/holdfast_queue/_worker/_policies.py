@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import time
 from dataclasses import dataclass
 
 from .._job._outcomes import Backoff
+from .._model import _rules as rules
 from .._model._durations import seconds
 from .._model._errors import HoldfastError
 from .._model._protocol import GROUP_FAILURE_NEXT, messages
@@ -15,7 +17,7 @@ from .._model._warnings import Warnings
 from .._transport._calls import Calls
 
 _POLICY_S = 60.0  # for how long a queue's policy is kept in mind
-_BACKOFF_MAX_S = 86400.0  # of a policy that sets none
+_GROWTH_LOG_MAX = 100.0  # far beyond any limit, and far below an overflow
 
 
 @dataclass(frozen=True)
@@ -47,7 +49,8 @@ class Retries:
         if self.policy is None:
             return 0.0
         first, longest = seconds(self.policy.backoff_min), seconds(self.policy.backoff_max)
-        return min(first * self.policy.multiplier ** min(failures, 100), longest or _BACKOFF_MAX_S)
+        growth = math.exp(min(failures * math.log(self.policy.multiplier), _GROWTH_LOG_MAX))
+        return min(first * growth, longest or rules.LONGEST_BACKOFF_S)
 
 
 class Policies:

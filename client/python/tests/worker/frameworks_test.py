@@ -21,7 +21,7 @@ from node_case import main
 
 from holdfast_queue import Job, RetryPolicy, TypedJson
 from holdfast_queue._job import _probes, _transactions
-from holdfast_queue._job._writes import Writes, classify
+from holdfast_queue._job._writes import Writes
 
 Board = enum.Enum("Board", {"HALF": "half"})
 
@@ -179,18 +179,6 @@ class TransactionsTest(FlowCase):
                 self.expect(transaction.atomic(root), 0, ["draw"])
                 self.assertEqual((self.result(), self.runs), (None, {"draw": 1}))
         self.assertRegex(str(logs.output), r"'draw' is stored[^[]*\[step_transaction_unclear")
-
-    def test_the_kinds_of_statements(self) -> None:
-        for statement, writes in {
-            "/* tag */ update t set a = 1": Writes.SEEN,
-            "SELECT max(a) FROM t WHERE (b IN ('f(); delete')) FOR NO KEY UPDATE;": Writes.NONE,
-            "WITH u AS (UPDATE t SET a = 1 RETURNING a) SELECT * FROM u": Writes.UNKNOWN,
-            "SELECT 1; DROP TABLE t": Writes.UNKNOWN,
-            "SELECT * INTO u FROM t": Writes.UNKNOWN,
-            'SELECT "add_max" (1)': Writes.UNKNOWN,
-            "NOTIFY jobs": Writes.UNKNOWN,
-        }.items():
-            self.assertEqual(classify(statement), writes, statement)
 
     def test_a_write_through_the_driver_or_a_select_does_not_outlive_a_rollback(self) -> None:
         @transaction.atomic

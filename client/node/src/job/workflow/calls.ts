@@ -1,5 +1,6 @@
 // The options of `job.call` and `job.map`, and the children that they become.
 
+import * as rules from '../../model/rules';
 import crypto from 'node:crypto';
 import { type Span, toRemainingMs } from '../../model/duration';
 import { JOB_HINTS } from '../../model/foreign_options';
@@ -12,7 +13,7 @@ import { checkNewJob } from '../../model/job_rules';
 import { type EnqueueOptions, sizeOf } from '../../model/job_spec';
 import { CHILDREN_MAX } from '../../model/limits';
 import { OptionNames } from '../../model/options';
-import { DEFAULT_NAME_BYTES_MAX, toStepName } from './step_names';
+import { toStepName } from './step_names';
 import { oneOf, optional, toFunction, toText, wholeNumber } from '../../model/values';
 
 type DedupOption = 'dedupKey' | 'dedupWindow' | 'dedupScope' | 'onRepeat' | 'maxDelay';
@@ -89,7 +90,7 @@ export function toCallSetup(
   return {
     queue,
     name: optional(toStepName, set.name, 'name'),
-    defaultName: queue.slice(0, DEFAULT_NAME_BYTES_MAX),
+    defaultName: queue.slice(0, rules.AUTOMATIC_NAME_BYTES_MAX),
     timeoutMs: optional(toRemainingMs, set.timeout, 'timeout'),
     key: optional(toFunction, set.key, 'key'),
     concurrency: optional(wholeNumber, set.concurrency, 'concurrency', 1, CHILDREN_MAX) ?? Infinity,

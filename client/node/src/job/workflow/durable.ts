@@ -1,5 +1,6 @@
 // Turns each method that a workflow's handler calls into a wait or a row of its run.
 
+import * as rules from '../../model/rules';
 import { types } from 'node:util';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { kindOf, isBytes, toBody } from '../../model/codec';
@@ -16,12 +17,12 @@ import { itemsOfCall, itemsOfMap } from './call_items';
 import { type MapOptions, digestOf, toCallSetup } from './calls';
 import { First } from './first';
 import { type CancellableHandle, WaitHandle, never } from './handle';
-import { CARRIED, PATCHED, textOf } from './fold';
+import { textOf } from './fold';
 import { Receive } from './inbox';
 import { LocalStep } from './local_step';
 import type { Run } from './run';
 import type { RunControl } from './run_control';
-import { DEFAULT_NAME_BYTES_MAX, toStepName } from './step_names';
+import { toStepName } from './step_names';
 import type { Wait } from './wait';
 
 const STEP_OPTIONS = new OptionNames<{ attempts?: number }>('a step', ['attempts'], {
@@ -106,7 +107,7 @@ export class Durable {
     const { inbox, timers } = this.control.outgoing;
     const message = toStepName(given, 'name');
     const timeoutMs = optional(toRemainingMs, RECEIVE_OPTIONS.read(options).timeout, 'timeout');
-    const name = this.claim(undefined, cut(`receive:${message}`, DEFAULT_NAME_BYTES_MAX));
+    const name = this.claim(undefined, cut(`receive:${message}`, rules.AUTOMATIC_NAME_BYTES_MAX));
     this.rowless.add(name);
     return this.handleOf(new Receive(name, message, timers.timeoutOf(name, timeoutMs), inbox));
   }
@@ -129,7 +130,7 @@ export class Durable {
   patched(given: string): boolean {
     const { run } = this;
     const isRunning = this.beginNew('job.patched');
-    const name = PATCHED + toStepName(given, 'name');
+    const name = rules.PATCH_PREFIX + toStepName(given, 'name');
     let isPatched = this.patches.get(name);
     if (isPatched !== undefined) return isPatched;
     const stored = run.history.steps.get(run.claim(name, true))?.end;
@@ -177,7 +178,7 @@ export class Durable {
     this.control.restart = () => {
       const { messages, receivedIds } = this.control.outgoing.inbox.carry();
       const restarts = history.restarts + 1;
-      const carried = this.lastOnAbort ? [{ ...this.lastOnAbort, name: CARRIED }] : [];
+      const carried = this.lastOnAbort ? [{ ...this.lastOnAbort, name: rules.CARRIED_ABORT }] : [];
       return [
         { kind: StepKind.RESTART, name: 'restart', result, restarts, receivedIds },
         ...messages,

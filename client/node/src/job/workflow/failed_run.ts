@@ -1,5 +1,6 @@
 // Decides which failed steps and calls run again after an error has ended the handler.
 
+import * as rules from '../../model/rules';
 import { describeError, isError } from '../../model/error_text';
 import { Bury, asBurial, singleErrors, verdictIn } from '../../model/verdicts';
 import { cut } from '../attempt_notes';
@@ -38,10 +39,8 @@ function withCauses(error: unknown): Set<unknown> {
 function afterUndo({ job }: Run, failed: Work, error: unknown): Error {
   const { type, message } = describeError(error);
   const name = (failed instanceof Call && failed.resets()[0]) || failed.name;
-  const advice =
-    `The handler has acted on the failure of the step '${name}', so a retry or a kick does not ` +
-    'repeat it. To run it again, throw new Retry(error) from the handler, or run: ' +
-    kickCommand(job.id, name);
+  const retry = 'throw new Retry(error) from the handler';
+  const advice = rules.undoAdvice(name, retry, kickCommand(job.id, name));
   const burial = new Bury(`${cut(message, REASON_BYTES_MAX)}. ${advice}`, { cause: error });
   return Object.assign(burial, { name: type || burial.name });
 }

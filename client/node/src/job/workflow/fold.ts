@@ -1,5 +1,6 @@
 // What the rows of a job say about each name.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 
 /** The rows of one name since its last RESET. */
@@ -15,25 +16,8 @@ export interface StoredStep {
   failedTries: number;
 }
 
-/** The name of an ON_ABORT row that comes from before a restart. */
-export const CARRIED = 'carried';
-/** The NOTE that lists the messages for which a suspension waits. */
-export const RECEIVES = 'receives';
-/** The NOTE that says how many receives a run has begun. */
-export const RECEIVE_COUNT = 'receive_count';
-
-/** The NOTE of a run that has skipped a patch. Its text is `ATTEMPT FIRST_ROW`. */
-export const PATCH_SKIPPED = 'patch_skipped';
-/** The NOTE that names a patch whose false branch has missed stored rows. */
-export const PATCH_DOUBTED = 'patch_doubted';
-/** The NOTE that names a true patch whose call a worker has lacked. */
-export const PATCH_PASSED = 'patch_passed';
-/** The NOTE with the names that began before a patch, but had no row. */
-export const BEFORE_PATCH = 'before_patch';
 /** The NOTE with the row of a message that the loser of a native race has left to others. */
 export const PASSED_ON = 'passed_on';
-/** Begins the name of a patch's CHOICE. */
-export const PATCHED = 'patched:';
 
 /** A patch that the job has entered. */
 export interface Patch {
@@ -51,8 +35,14 @@ export function textOf(row: Step): string {
 }
 
 export function isTruePatch(row: Step): boolean {
-  return row.kind === StepKind.CHOICE && !!row.name?.startsWith(PATCHED) && textOf(row) === 'true';
+  return (
+    row.kind === StepKind.CHOICE &&
+    !!row.name?.startsWith(rules.PATCH_PREFIX) &&
+    textOf(row) === 'true'
+  );
 }
+
+const AFTER_STEM = new RegExp(`\\[.*|${rules.TIMEOUT_SUFFIX}$`, 's');
 
 /** The kinds of rows that a handler's own call leads to. */
 const NAMING = new Set([
@@ -103,7 +93,7 @@ export class Fold {
 
   /** The handler's name for a row, up to its first bracket. */
   stemOf(name: string): string {
-    const stem = name.replace(/\[.*|:timeout$/s, '');
+    const stem = name.replace(AFTER_STEM, '');
     return stem.endsWith(this.round) ? stem.slice(0, stem.length - this.round.length) : stem;
   }
 
@@ -128,8 +118,8 @@ export class Fold {
         this.decide(name, row);
         this.steps.delete(name);
         this.patches.delete(name);
-        if ((this.steps.get(`${name}:timeout`)?.timerAt ?? -1) >= 0)
-          this.steps.delete(`${name}:timeout`);
+        if ((this.steps.get(name + rules.TIMEOUT_SUFFIX)?.timerAt ?? -1) >= 0)
+          this.steps.delete(name + rules.TIMEOUT_SUFFIX);
         break;
       case StepKind.TIMER:
         if (this.entry(name).timerAt < 0) this.entry(name).timerAt = this.folded;
@@ -153,12 +143,12 @@ export class Fold {
         break;
       case StepKind.ON_ABORT:
         this.hasCleanup = true;
-        if (name !== CARRIED) this.onAborts += 1;
+        if (name !== rules.CARRIED_ABORT) this.onAborts += 1;
     }
   }
 
   private foldName(name: string, row: Step): void {
-    if (row.kind !== StepKind.CHOICE || !name.startsWith(PATCHED)) {
+    if (row.kind !== StepKind.CHOICE || !name.startsWith(rules.PATCH_PREFIX)) {
       if (!this.firstRows.has(name)) this.firstRows.set(name, this.folded);
       this.follow(row);
     } else if (isTruePatch(row) && !this.steps.has(name)) {
@@ -178,12 +168,12 @@ export class Fold {
     this.notes.set(name, text);
     if (row.receivedIds?.length) this.messages.push(this.folded);
     if (name === PASSED_ON) this.passedOn.add(Number(text));
-    const passed = name === PATCH_PASSED ? this.patches.get(text) : undefined;
+    const passed = name === rules.PASSED_NOTE ? this.patches.get(text) : undefined;
     if (passed !== undefined) passed.wasPassed = true;
-    if (name === BEFORE_PATCH)
+    if (name === rules.EARLIER_NOTE)
       for (const { earlier } of this.unfollowed) text.split('\n').forEach((n) => earlier.add(n));
-    if (name === RECEIVE_COUNT) this.follow(row);
-    if (name !== RECEIVES || text === '') return;
+    if (name === rules.RECEIVE_COUNT_NOTE) this.follow(row);
+    if (name !== rules.RECEIVES_NOTE || text === '') return;
     this.follow(row);
     for (const message of text.split('\n'))
       if (!this.awaited.has(message)) this.awaited.set(message, this.folded);

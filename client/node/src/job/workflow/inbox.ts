@@ -1,17 +1,14 @@
 // Matches messages to receives. The receives of a name form a line, and take its messages in order.
 // One that times out, is cancelled or loses a `first` leaves the line without a message.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import type { Unread } from '../../model/verdicts';
-import { RECEIVE_COUNT } from './fold';
 import type { Loser } from './race_watch';
 import { ReceiveTimeout } from './receive_timeout';
 import type { Run } from './run';
 import type { Timer } from './timers';
 import { AT_ONCE, type Position, Wait, atRow, cancelledError, compare } from './wait';
-
-/** So many ids of received messages survive a restart. */
-const IDS_MAX = 1_000;
 
 interface Line {
   /** The rows of the messages that no receive has taken. */
@@ -139,7 +136,7 @@ export class Inbox {
   /** Whether an earlier run has waited after `row` in a receive that this one has not begun. */
   isBehind(row = -1): boolean {
     const { notes, awaited } = this.run.history.fold;
-    if (this.receiveCount < Number(notes.get(RECEIVE_COUNT) ?? 0)) return true;
+    if (this.receiveCount < Number(notes.get(rules.RECEIVE_COUNT_NOTE) ?? 0)) return true;
     return [...awaited].some(([name, first]) => first > row && !this.asked.has(name));
   }
 
@@ -178,7 +175,7 @@ export class Inbox {
     });
     const received = new Set(this.knownIds);
     for (const { messageId = '' } of messages) received.delete(messageId);
-    const receivedIds = [...received].slice(-IDS_MAX);
+    const receivedIds = [...received].slice(-rules.RECEIVED_IDS_MAX);
     return { messages: this.run.history.state.allowsUnreadRows ? [] : messages, receivedIds };
   }
 

@@ -1,5 +1,6 @@
 // The result of one `job.step`: from its row, or from an error that is not stored yet.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { Bury } from '../../model/verdicts';
 import { cut } from '../attempt_notes';
@@ -17,9 +18,6 @@ import {
 } from './step_errors';
 import { kickCommand } from './step_names';
 import { AT_ONCE, type Position, type Thrown, Work, atRow } from './wait';
-
-/** Version 0.4.0 wrote this NOTE for a step whose error it could not rebuild. */
-const UNSTORED = 'unstored';
 
 /** Orders new errors among themselves, and after the stored ones. */
 let lastTie = 2 ** 20;
@@ -54,15 +52,14 @@ export class LocalStep extends Work {
 
   /** False: the step runs again in each replay until it succeeds. */
   get keepsError(): boolean {
-    return this.run.allowsWaits && this.run.history.fold.notes.get(this.name) !== UNSTORED;
+    return (
+      this.run.allowsWaits && this.run.history.fold.notes.get(this.name) !== rules.UNSTORED_NOTE
+    );
   }
 
   /** For a replay that its rebuilt error does not serve. */
   burial(why: string): Bury {
-    return new Bury(
-      `${why}. Catch the error inside the step, and return a value that describes it. To run the ` +
-        `step again, run: ${kickCommand(this.run.job.id, this.name)}`,
-    );
+    return new Bury(rules.misledAdvice(why, kickCommand(this.run.job.id, this.name)));
   }
 
   /** The error comes after all rows that the run knows. */

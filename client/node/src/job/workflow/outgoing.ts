@@ -1,11 +1,11 @@
 // Collects what a run has not sent yet, for a request while it runs or for its suspension.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import type { Suspension } from '../../model/verdicts';
 import { Call } from './call';
 import { Children } from './children';
 import { First } from './first';
-import { RECEIVES, RECEIVE_COUNT } from './fold';
 import { textRow } from './history';
 import { Inbox, Receive } from './inbox';
 import type { Change } from './keeper';
@@ -155,9 +155,9 @@ export class Outgoing {
     const names = awaited.filter((wait) => wait instanceof Receive).map(({ message }) => message);
     const text = [...new Set(names)].sort().slice(0, RECEIVES_MAX).join('\n');
     const { receiveCount } = this.inbox;
-    if (text !== '' && receiveCount > Number(fold.notes.get(RECEIVE_COUNT) ?? 1))
-      pending.push(textRow(StepKind.NOTE, RECEIVE_COUNT, String(receiveCount)));
-    if (text !== (fold.notes.get(RECEIVES) ?? ''))
-      pending.push(textRow(StepKind.NOTE, RECEIVES, text));
+    if (text !== '' && receiveCount > Number(fold.notes.get(rules.RECEIVE_COUNT_NOTE) ?? 1))
+      pending.push(textRow(StepKind.NOTE, rules.RECEIVE_COUNT_NOTE, String(receiveCount)));
+    if (text !== (fold.notes.get(rules.RECEIVES_NOTE) ?? ''))
+      pending.push(textRow(StepKind.NOTE, rules.RECEIVES_NOTE, text));
   }
 }

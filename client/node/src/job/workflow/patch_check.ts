@@ -1,30 +1,17 @@
 // Stops a run that skips a patch which its job has entered. Such a worker has old code, so the job
 // goes back for another one. See "Check the path" in docs/reference/workflows.md.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { Bury, Snooze } from '../../model/verdicts';
 import { Call } from './call';
-import {
-  BEFORE_PATCH,
-  PATCHED,
-  PATCH_DOUBTED,
-  PATCH_PASSED,
-  PATCH_SKIPPED,
-  type Patch,
-  RECEIVE_COUNT,
-  textOf,
-} from './fold';
+import { type Patch, textOf } from './fold';
 import { jsonRow, textRow } from './history';
 import { Receive } from './inbox';
 import type { Outgoing } from './outgoing';
 import type { Run } from './run';
 import { kickCommand } from './step_names';
 import type { Wait } from './wait';
-
-const DELAY_MS_MIN = 1_000;
-const DELAY_MS_MAX = 60_000;
-const SERIES_MS_MAX = 3_600_000;
-const EARLIER_NAMES_MAX = 100;
 
 /**
  * After a new true patch, lists what will get its row later, although old code reaches it too.
@@ -38,8 +25,8 @@ function noteEarlierNames({ history, names }: Run, rowless: ReadonlySet<string>)
     const hasRow = call !== undefined || end !== undefined || timerAt >= 0 || pending.has(name);
     if (!hasRow && !rowless.has(name)) stems.add(history.fold.stemOf(name));
   }
-  const text = [...stems].slice(-EARLIER_NAMES_MAX).join('\n');
-  if (text !== '') history.pending.push(textRow(StepKind.NOTE, BEFORE_PATCH, text));
+  const text = [...stems].slice(-rules.EARLIER_NAMES_MAX).join('\n');
+  if (text !== '') history.pending.push(textRow(StepKind.NOTE, rules.EARLIER_NOTE, text));
 }
 
 export class PatchCheck {
@@ -67,7 +54,7 @@ export class PatchCheck {
     let isEntered = !this.isBehind();
     if (!isEntered) {
       this.guess ??= name;
-      this.triesTrue = isEntered = history.fold.notes.get(PATCH_DOUBTED) === this.guess;
+      this.triesTrue = isEntered = history.fold.notes.get(rules.DOUBTED_NOTE) === this.guess;
     }
     history.pending.push(jsonRow(StepKind.CHOICE, name, isEntered));
     if (isEntered) noteEarlierNames(this.run, rowless);
@@ -112,7 +99,7 @@ export class PatchCheck {
     const [name = this.guess] = this.unreached.find(([, { at }]) => at < newest) ?? [];
     if (name !== undefined) run.fail(name === this.guess ? this.doubt(name) : this.giveBack(name));
     else if (this.disputed && starting && newest >= run.storedRows)
-      run.fail(this.dispute(this.disputed));
+      run.fail(this.burial(rules.disputedAdvice, this.disputed));
     else return false;
     this.hasStopped = true;
     run.abandon();
@@ -125,14 +112,15 @@ export class PatchCheck {
       return true;
     }
     if (!followers.every((row) => this.hasReached(row))) return false;
-    if (!wasPassed) this.run.history.pending.push(textRow(StepKind.NOTE, PATCH_PASSED, name));
+    if (!wasPassed) this.run.history.pending.push(textRow(StepKind.NOTE, rules.PASSED_NOTE, name));
     return true;
   }
 
   private hasReached(follower: Step): boolean {
     const { inbox } = this.outgoing;
     if (follower.kind !== StepKind.NOTE) return this.run.names.has(follower.name ?? '');
-    if (follower.name === RECEIVE_COUNT) return inbox.receiveCount >= Number(textOf(follower));
+    if (follower.name === rules.RECEIVE_COUNT_NOTE)
+      return inbox.receiveCount >= Number(textOf(follower));
     return textOf(follower)
       .split('\n')
       .every((name) => inbox.asked.has(name));
@@ -157,14 +145,13 @@ export class PatchCheck {
   private doubt(name: string): Error {
     this.note = this.triesTrue
       ? jsonRow(StepKind.CHOICE, name, false)
-      : textRow(StepKind.NOTE, PATCH_DOUBTED, name);
+      : textRow(StepKind.NOTE, rules.DOUBTED_NOTE, name);
     return new Snooze(0);
   }
 
-  private dispute(name: string): Error {
+  private burial(advice: (patch: string, kick: string) => string, name: string): Error {
     return new Bury(
-      `the job has entered the patch '${name.slice(PATCHED.length)}', but a worker without it has ` +
-        `then taken another path. To continue on that path, run: ${kickCommand(this.run.job.id, name)}`,
+      advice(name.slice(rules.PATCH_PREFIX.length), kickCommand(this.run.job.id, name)),
     );
   }
 
@@ -172,17 +159,11 @@ export class PatchCheck {
     const { job, history } = this.run;
     job.logWarning('patch_skipped', `Job ${job.id} has entered '${name}'.`);
     const { rows, nowMicros } = history.state;
-    const [attempt, row] = history.fold.notes.get(PATCH_SKIPPED)?.split(' ').map(Number) ?? [];
+    const [attempt, row] = history.fold.notes.get(rules.SKIPPED_NOTE)?.split(' ').map(Number) ?? [];
     const first = attempt === job.attempt - 1 && row !== undefined ? row : rows.length;
     const ageMs = Number(nowMicros - (rows[first]?.logMicros ?? nowMicros)) / 1_000;
-    if (ageMs >= SERIES_MS_MAX) {
-      return new Bury(
-        `the job has entered the patch '${name.slice(PATCHED.length)}', but for an hour only ` +
-          'workers without it have got the job. Deploy the patch and kick the job, or let this ' +
-          `code continue with: ${kickCommand(job.id, name)}`,
-      );
-    }
-    this.note = textRow(StepKind.NOTE, PATCH_SKIPPED, `${job.attempt} ${first}`);
-    return new Snooze(Math.min(Math.max(ageMs, DELAY_MS_MIN), DELAY_MS_MAX));
+    if (ageMs >= rules.SKIPS_LAST_MAX_MS) return this.burial(rules.skippedAdvice, name);
+    this.note = textRow(StepKind.NOTE, rules.SKIPPED_NOTE, `${job.attempt} ${first}`);
+    return new Snooze(Math.min(Math.max(ageMs, rules.SKIP_DELAY_MIN_MS), rules.SKIP_DELAY_MAX_MS));
   }
 }

@@ -1,5 +1,6 @@
 // What all parts of one run of a handler share.
 
+import * as rules from '../../model/rules';
 import type { Step } from '../../generated/holdfast/v1/job';
 import { HoldfastError } from '../../model/errors';
 import { Unfinished } from '../../model/verdicts';
@@ -29,7 +30,7 @@ export class Run {
     this.history = new History(keeper.state());
     this.allowsWaits = this.history.state.allowsWaits;
     this.storedRows = this.history.state.rows.length;
-    if (this.storedRows === 1 && this.history.fold.notes.has('child_starts_over')) {
+    if (this.storedRows === 1 && this.history.fold.notes.has(rules.STARTS_OVER_NOTE)) {
       job.logWarning('child_starts_over', `The new child is job ${job.id}.`);
     }
   }

@@ -1,5 +1,6 @@
 // Turns a step's error into JSON and back. A row can only select a class that this process has.
 
+import * as rules from '../../model/rules';
 import { describeError, isError } from '../../model/error_text';
 import { HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable } from '../../model/errors';
 import { isPlainObject, show } from '../../model/values';
@@ -38,7 +39,6 @@ export interface StoredError {
 }
 
 const MESSAGE_BYTES_MAX = 2_000;
-const FIELDS_MAX = 32;
 const FIELD_LENGTH_MAX = 256;
 const SEEN_MAX = 1_000;
 const PRIVATE = /request|response|header|cookie|auth|token|secret|password|api_?key/i;
@@ -113,13 +113,13 @@ function describeObject(error: object): StoredError {
   );
   const kept = names
     .filter((name) => isScalar(name) && !PRIVATE.test(name) && isScalar(values[name]))
-    .slice(0, FIELDS_MAX);
+    .slice(0, rules.ERROR_FIELDS_MAX);
   const fields = Object.fromEntries(kept.map((name) => [name, values[name] as Scalar]));
   const message = typeof values.message === 'string' ? cut(values.message, MESSAGE_BYTES_MAX) : '';
   // No code can copy private fields.
   const hidesFields = String(error.constructor).includes('this.#');
   const left = names.filter((name) => !kept.includes(name));
-  const listed = left.filter(isScalar).slice(0, FIELDS_MAX);
+  const listed = left.filter(isScalar).slice(0, rules.ERROR_FIELDS_MAX);
   const missing = Object.fromEntries(listed.map((name) => [name, keptFrom(name, values[name])]));
   const isExact =
     isError(error) &&

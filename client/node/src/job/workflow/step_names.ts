@@ -1,10 +1,8 @@
 // The names of a workflow's steps.
 
+import * as rules from '../../model/rules';
 import { STEP_NAME_BYTES_MAX } from '../../model/limits';
 import { show, toText } from '../../model/values';
-
-/** Leaves room for a counter and an index. */
-export const DEFAULT_NAME_BYTES_MAX = 180;
 
 export function toStepName(value: unknown, what: string): string {
   const name = toText(value, what);
@@ -14,8 +12,8 @@ export function toStepName(value: unknown, what: string): string {
 
 /** The command that makes a job forget a failure or a patch. */
 export function kickCommand(jobId: number, name: string): string {
-  const word = /^[\w.:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
-  return `holdfast jobs kick ${jobId} --step ${word}`;
+  const word = /^[\w./:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+  return rules.kickCommand(String(jobId), word);
 }
 
 /** By name and counter. Each replay would otherwise build and hash all these strings again. */

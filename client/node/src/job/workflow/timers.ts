@@ -1,5 +1,6 @@
 // Timers, sleeps and timeouts. A timer starts when its row is stored, and only log time ends it.
 
+import * as rules from '../../model/rules';
 import { type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { toDuration } from '../../model/duration';
 import type { Run } from './run';
@@ -68,7 +69,7 @@ export class Timers {
   timeoutOf(name: string, ms: number | undefined): Timer | undefined {
     if (ms === undefined) return undefined;
     this.run.requireWaits('a timeout');
-    return this.add(this.run.claim(`${name}:timeout`, true), { delay: toDuration(ms) });
+    return this.add(this.run.claim(name + rules.TIMEOUT_SUFFIX, true), { delay: toDuration(ms) });
   }
 
   close(timer: Timer, kind: StepKind): void {

@@ -19,7 +19,6 @@ import java.util.function.Function;
 
 /** Makes the handles of one run, and races them. Thread-safe. A null name is an automatic one. */
 final class Handles {
-  private static final int AUTOMATIC_NAME_BYTES_MAX = 180; // leaves room for a counter and an index
 
   private final Workflow workflow;
   private final StepRows rows;
@@ -218,13 +217,13 @@ final class Handles {
 
   private Timing timeout(String name, Duration limit) {
     return limit == null ? null : new Timing(rows,
-        Timing.after(limit).setName(workflow.claim(name + StepRows.TIMEOUT, true)).build());
+        Timing.after(limit).setName(workflow.claim(name + Rules.TIMEOUT_SUFFIX, true)).build());
   }
 
   private static String cut(String name) {
     var rest = CharBuffer.wrap(name);
     StandardCharsets.UTF_8.newEncoder()
-        .encode(rest, ByteBuffer.allocate(AUTOMATIC_NAME_BYTES_MAX), true);
+        .encode(rest, ByteBuffer.allocate(Rules.AUTOMATIC_NAME_BYTES_MAX), true);
     return name.substring(0, rest.position());
   }
 }

@@ -156,11 +156,11 @@ final class Outgoing {
   /** Lets `holdfast why` name the awaited messages, and patched see how far the job is. */
   private void noteMessages() {
     if (!messages.isEmpty() && workflow.receiveCount() > Math.max(rows.receiveCount, 1)) {
-      rows.note(StepRows.RECEIVE_COUNT, Long.toString(workflow.receiveCount()));
+      rows.note(Rules.RECEIVE_COUNT_NOTE, Long.toString(workflow.receiveCount()));
     }
     String text = String.join("\n", messages.stream().limit(NOTED_MESSAGES_MAX).toList());
     if (!text.equals(rows.receives)) {
-      rows.note(StepRows.RECEIVES, text);
+      rows.note(Rules.RECEIVES_NOTE, text);
     }
   }
 }

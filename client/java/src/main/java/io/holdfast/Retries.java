@@ -4,7 +4,6 @@ import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.Queue;
-import io.holdfast.v1.RetryPolicy;
 import io.holdfast.v1.Subscribe;
 import java.time.Duration;
 import java.util.HashMap;
@@ -21,9 +20,8 @@ import org.slf4j.LoggerFactory;
 /** Applies the worker's retry settings in queues without a policy of their own. Thread-safe. */
 final class Retries {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
-  private static final int DEFAULT_MAX_ATTEMPTS = 25;
-  private static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Duration.ofSeconds(2));
-  private static final Duration REMEMBER = Duration.ofMinutes(1);
+  static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Rules.FIRST_BACKOFF);
+  static final Duration REMEMBER = Duration.ofMinutes(1);
 
   private record Known(CompletableFuture<RetryRules> rules, Deadline until) {}
 
@@ -39,12 +37,12 @@ final class Retries {
     this.calls = calls;
     chosen = maxAttempts != null || backoff != null;
     hasOwnLimit = maxAttempts != null && maxAttempts > 0;
-    this.maxAttempts = Objects.requireNonNullElse(maxAttempts, DEFAULT_MAX_ATTEMPTS);
+    this.maxAttempts = Objects.requireNonNullElse(maxAttempts, Rules.DEFAULT_MAX_ATTEMPTS);
     this.backoff = Objects.requireNonNullElse(backoff, DEFAULT_BACKOFF);
   }
 
   static IntFunction<Duration> doubling(Duration first) {
-    return failures -> Times.jitter(Times.doubled(first, failures - 1, Duration.ofDays(1)));
+    return failures -> Times.jitter(Times.doubled(first, failures - 1, Rules.LONGEST_BACKOFF));
   }
 
   /** Adds the user's limit for each queue, so that the server can warn before a job fails. */
@@ -155,11 +153,7 @@ final class Retries {
 
   private RetryRules rulesOf(Queue queue, Throwable error) {
     if (error == null) {
-      RetryPolicy policy = queue.getRetryPolicy();
-      boolean waits = !Times.fromProto(policy.getBackoffMin()).isZero()
-          || !Times.fromProto(policy.getBackoffMax()).isZero();
-      boolean serverDecides = (waits || policy.getMaxAttempts() != 0)
-          && !(chosen && queue.getRetryPolicyIsDefault());
+      boolean serverDecides = RetryRules.serverDecides(queue, chosen);
       if (serverDecides) {
         warnOfIgnoredSettings(queue);
       }

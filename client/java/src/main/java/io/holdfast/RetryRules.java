@@ -13,7 +13,13 @@ import java.time.Duration;
  * @param workersLimit 0 for none
  */
 record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
-  private static final Duration BACKOFF_MAX = Duration.ofDays(1);
+  /** The worker has {@code chosen} its retries if the program has set a limit or a backoff. */
+  static boolean serverDecides(Queue queue, boolean chosen) {
+    RetryPolicy policy = queue.getRetryPolicy();
+    boolean waits = !Times.fromProto(policy.getBackoffMin()).isZero()
+        || !Times.fromProto(policy.getBackoffMax()).isZero();
+    return (waits || policy.getMaxAttempts() != 0) && !(chosen && queue.getRetryPolicyIsDefault());
+  }
 
   boolean isSeen() {
     return !queue.getName().isEmpty();
@@ -27,7 +33,14 @@ record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
   }
 
   boolean isLastAttempt(Job<?> job) {
-    return limit() != 0 && job.info().getFailures() + job.info().getLosses() + 1L >= limit();
+    return isLastAttempt(job.info().getFailures(), job.info().getLosses());
+  }
+
+  /** Losses count only toward the queue's limit. */
+  boolean isLastAttempt(long failures, long losses) {
+    long servers = Integer.toUnsignedLong(queue.getRetryPolicy().getMaxAttempts());
+    return servers != 0 && failures + losses + 1 >= servers
+        || limit() != 0 && failures + 1 >= limit();
   }
 
   /** Returns a job's share of a failed call. It skips a backoff in which its run would pass it. */
@@ -43,6 +56,7 @@ record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
     double factor = policy.getMultiplierPercent() == 0 ? 2 : policy.getMultiplierPercent() / 100.0;
     double ms = Times.fromProto(policy.getBackoffMin()).toMillis() * Math.pow(factor, failures - 1);
     Duration max = Times.fromProto(policy.getBackoffMax());
-    return Duration.ofMillis(Math.min((long) ms, (max.isZero() ? BACKOFF_MAX : max).toMillis()));
+    max = max.isZero() ? Rules.LONGEST_BACKOFF : max;
+    return Duration.ofMillis(Math.min((long) ms, max.toMillis()));
   }
 }

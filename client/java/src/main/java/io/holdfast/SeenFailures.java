@@ -300,10 +300,9 @@ final class SeenFailures {
   private void checkPath(Seen one) {
     if (!one.step.isRebuilt() && !one.step.next().isEmpty() && !one.step.next().equals(one.next)
         && !workflow.isMarked() && !workflow.job.isCancelled()) {
-      workflow.hide(Verdict.bury("a replay could not fully rebuild the " + one.step.type()
-          + " of the step \"" + one.name + "\", and the handler took another path. Catch the "
-          + "error inside the step, and return a value that describes it. To run the step again: "
-          + workflow.kickCommand(one.name)));
+      String why = "a replay could not fully rebuild the " + one.step.type() + " of the step \""
+          + one.name + "\", and the handler took another path";
+      workflow.hide(Verdict.bury(Rules.misledAdvice(why, workflow.kickCommand(one.name))));
     }
   }
 
@@ -347,8 +346,7 @@ final class SeenFailures {
 
   private String advice(String message, String step) {
     return message.substring(0, Math.min(message.length(), MESSAGE_CHARS_MAX))
-        + ". The handler has acted on the failure of the step \"" + step + "\", so a retry or a "
-        + "kick does not repeat it. To run it again, throw Verdict.retry(...).because(error) from "
-        + "the handler, or run: " + workflow.kickCommand(step);
+        + ". " + Rules.undoAdvice(step, "throw Verdict.retry(...).because(error) from the handler",
+            workflow.kickCommand(step));
   }
 }

@@ -22,6 +22,11 @@ final class StepNames {
     return name;
   }
 
+  static String kickCommand(long job, String step) {
+    String word = step.matches("[\\w./:@-]+") ? step : "'" + step.replace("'", "'\\''") + "'";
+    return Rules.kickCommand(Long.toString(job), word);
+  }
+
   /** Returns the first of NAME, NAME#2, NAME#3... that is unused. */
   String unused(String wanted) {
     String name = wanted;

@@ -20,18 +20,8 @@ import java.util.Set;
 
 /** A job's stored steps, folded by name. Not thread-safe. */
 final class StepRows {
-  /** The name of the note with the awaited messages. */
-  static final String RECEIVES = "receives";
-  /** The name of the note with the number of begun receives. */
-  static final String RECEIVE_COUNT = "receive_count";
   /** The name of a note with steps that came after a suspension. */
   static final String BRANCHES = "branches";
-  /** The text of a note from a worker of 0.4.0, for a step whose errors are not stored. */
-  static final String UNSTORED = "unstored";
-  /** The name of an ON_ABORT row from before a restart. */
-  static final String CARRIED = "carried";
-  /** Ends the name of the timer of a call or receive. */
-  static final String TIMEOUT = ":timeout";
   private static final Stored NOTHING = new Stored();
 
   /** Orders results by their log time, and then by their rows. */
@@ -186,26 +176,27 @@ final class StepRows {
       }
       case STEP_KIND_RESET -> {
         steps.remove(name);
-        steps.computeIfPresent(name + TIMEOUT, (key, old) -> old.due == null ? old : null);
+        steps.computeIfPresent(name + Rules.TIMEOUT_SUFFIX,
+            (key, old) -> old.due == null ? old : null);
       }
       case STEP_KIND_ATTEMPT -> step.tries++;
       case STEP_KIND_CANCEL -> step.cancelled = true;
       case STEP_KIND_NOTE -> foldNote(name, text(row));
       case STEP_KIND_MESSAGE -> inbox.add(row, at);
       case STEP_KIND_RESTART -> restart = row;
-      case STEP_KIND_ON_ABORT -> aborts += name.equals(CARRIED) ? 0 : 1;
+      case STEP_KIND_ON_ABORT -> aborts += name.equals(Rules.CARRIED_ABORT) ? 0 : 1;
       default -> { } // A newer server may have more kinds.
     }
   }
 
   private void foldNote(String name, String text) {
-    if (text.equals(UNSTORED)) {
+    if (text.equals(Rules.UNSTORED_NOTE)) {
       unstored.add(name);
     }
-    if (name.equals(RECEIVES)) {
+    if (name.equals(Rules.RECEIVES_NOTE)) {
       receives = text;
       text.lines().forEach(inbox.awaited::add);
-    } else if (name.equals(RECEIVE_COUNT) && text.matches("[0-9]{1,9}")) {
+    } else if (name.equals(Rules.RECEIVE_COUNT_NOTE) && text.matches("[0-9]{1,9}")) {
       receiveCount = Integer.parseInt(text);
     } else if (name.equals(BRANCHES)) {
       late.addAll(List.of(text.split("\n")));

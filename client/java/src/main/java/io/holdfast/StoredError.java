@@ -25,7 +25,6 @@ final class StoredError {
       Long.class, Short.class, Byte.class, Double.class, Float.class, Character.class);
   private static final String HTTP_STATUS = "org.springframework.http.HttpStatusCode";
   private static final int CHAIN_MAX = 4;
-  private static final int FIELDS_MAX = 32;
   private static final int FIELD_CHARS_MAX = 256;
 
   private final ObjectNode json;
@@ -158,14 +157,14 @@ final class StoredError {
       for (Field field : fields(error)) {
         JsonNode value = isStored(field) ? JSON.valueToTree(field.get(error)) : null;
         if (value != null && value.toString().length() <= FIELD_CHARS_MAX
-            && kept.size() < FIELDS_MAX) {
+            && kept.size() < Rules.ERROR_FIELDS_MAX) {
           kept.set(field.getName(), value);
         } else if (!field.trySetAccessible() || field.get(error) != null) {
           partial = true;
           if (isHttpStatus(field)) {
             missing.putObject(field.getName())
                 .put("value", (int) field.getType().getMethod("value").invoke(field.get(error)));
-          } else if (missing.size() < FIELDS_MAX) {
+          } else if (missing.size() < Rules.ERROR_FIELDS_MAX) {
             missing.putObject(field.getName());
           }
         }

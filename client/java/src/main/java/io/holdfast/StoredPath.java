@@ -26,19 +26,9 @@ import java.util.stream.Stream;
  * rules are those of "Check the path" in docs/reference/workflows.md.
  */
 final class StoredPath {
-  /** Begins the name of a patch's CHOICE row. */
-  static final String PATCH = "patched:";
-  private static final String SKIPPED = "patch_skipped";
-  private static final String DOUBTED = "patch_doubted";
-  private static final String PASSED = "patch_passed";
-  private static final String EARLIER = "before_patch";
-  private static final int EARLIER_NAMES_MAX = 100;
   private static final Pattern SERIES = Pattern.compile("([0-9]{1,9}) ([0-9]{1,9})");
   private static final int NEW = Integer.MAX_VALUE; // The index of a name without a row.
   private static final Duration WAIT_FOR_BRANCHES = Duration.ofSeconds(1);
-  private static final Duration DELAY_MIN = Duration.ofSeconds(1);
-  private static final Duration DELAY_MAX = Duration.ofMinutes(1);
-  private static final Duration SERIES_MAX = Duration.ofHours(1);
   private static final Set<StepKind> NAMING = Set.of(StepKind.STEP_KIND_VALUE,
       StepKind.STEP_KIND_ERROR, StepKind.STEP_KIND_ATTEMPT, StepKind.STEP_KIND_CALL,
       StepKind.STEP_KIND_TIMER, StepKind.STEP_KIND_SLEEP, StepKind.STEP_KIND_CHOICE);
@@ -70,7 +60,7 @@ final class StoredPath {
     for (int i = 0; i < all.size(); i++) {
       Step row = all.get(i);
       String name = row.getName();
-      if (row.getKind() == StepKind.STEP_KIND_CHOICE && name.startsWith(PATCH)) {
+      if (row.getKind() == StepKind.STEP_KIND_CHOICE && name.startsWith(Rules.PATCH_PREFIX)) {
         if (Boolean.parseBoolean(StepRows.text(row))) {
           unreached.put(name, new Patch(name, new Position(row.getLogMicros(), i),
               followersIn(all.subList(i + 1, all.size()))));
@@ -130,8 +120,8 @@ final class StoredPath {
         .filter(name -> !rowless.contains(name) && !hasRow(name) && !hasRow(name + rows.round()))
         .map(this::stemOf).distinct().toList();
     if (!names.isEmpty()) {
-      int dropped = Math.max(names.size() - EARLIER_NAMES_MAX, 0);
-      rows.note(EARLIER, String.join("\n", names.subList(dropped, names.size())));
+      int dropped = Math.max(names.size() - Rules.EARLIER_NAMES_MAX, 0);
+      rows.note(Rules.EARLIER_NOTE, String.join("\n", names.subList(dropped, names.size())));
     }
   }
 
@@ -205,15 +195,15 @@ final class StoredPath {
   private boolean index(Step row, int index) {
     String name = row.getName();
     String text = noteIn(row);
-    if (NAMING.contains(row.getKind()) || text.equals(StepRows.UNSTORED)) {
+    if (NAMING.contains(row.getKind()) || text.equals(Rules.UNSTORED_NOTE)) {
       firstRows.putIfAbsent(name, index);
-    } else if (name.equals(SKIPPED) && !text.isEmpty()) {
+    } else if (name.equals(Rules.SKIPPED_NOTE) && !text.isEmpty()) {
       lastSkip = text;
-    } else if (name.equals(DOUBTED) && !text.isEmpty()) {
+    } else if (name.equals(Rules.DOUBTED_NOTE) && !text.isEmpty()) {
       doubted = text;
-    } else if (name.equals(PASSED) && !text.isEmpty()) {
+    } else if (name.equals(Rules.PASSED_NOTE) && !text.isEmpty()) {
       passed.add(text);
-    } else if (name.equals(StepRows.RECEIVES)) {
+    } else if (name.equals(Rules.RECEIVES_NOTE)) {
       text.lines().forEach(message -> firstWaits.putIfAbsent(message, index));
     }
     return NAMING.contains(row.getKind()) || isAboutReceives(row);
@@ -230,8 +220,10 @@ final class StoredPath {
       if (isAboutReceives(row)) {
         followers.add(row);
       } else if (!NAMING.contains(row.getKind())) {
-        earlier.addAll(row.getName().equals(EARLIER) ? noteIn(row).lines().toList() : List.of());
-      } else if (!row.getName().startsWith(PATCH) && !earlier.contains(stemOf(row.getName()))) {
+        earlier.addAll(row.getName().equals(Rules.EARLIER_NOTE)
+            ? noteIn(row).lines().toList() : List.of());
+      } else if (!row.getName().startsWith(Rules.PATCH_PREFIX)
+          && !earlier.contains(stemOf(row.getName()))) {
         followers.add(row);
         break;
       }
@@ -240,8 +232,8 @@ final class StoredPath {
   }
 
   private static boolean isAboutReceives(Step row) {
-    return row.getName().equals(StepRows.RECEIVES) && !noteIn(row).isEmpty()
-        || row.getName().equals(StepRows.RECEIVE_COUNT) && noteIn(row).matches("[0-9]{1,9}");
+    return row.getName().equals(Rules.RECEIVES_NOTE) && !noteIn(row).isEmpty()
+        || row.getName().equals(Rules.RECEIVE_COUNT_NOTE) && noteIn(row).matches("[0-9]{1,9}");
   }
 
   private static String noteIn(Step row) {
@@ -250,7 +242,7 @@ final class StoredPath {
 
   /** Returns the handler's name for a row, up to its first bracket. */
   private String stemOf(String name) {
-    return without(without(name.split("\\[", 2)[0], StepRows.TIMEOUT), rows.round());
+    return without(without(name.split("\\[", 2)[0], Rules.TIMEOUT_SUFFIX), rows.round());
   }
 
   private static String without(String name, String suffix) {
@@ -302,7 +294,7 @@ final class StoredPath {
   private boolean passes(Patch patch) {
     boolean isReached = patch.followers.stream().allMatch(this::hasReached);
     if (isReached && passed.add(patch.name)) {
-      rows.note(PASSED, patch.name);
+      rows.note(Rules.PASSED_NOTE, patch.name);
     }
     return isReached;
   }
@@ -311,7 +303,7 @@ final class StoredPath {
     if (row.getKind() != StepKind.STEP_KIND_NOTE) {
       return isUsed(row.getName());
     }
-    return row.getName().equals(StepRows.RECEIVES)
+    return row.getName().equals(Rules.RECEIVES_NOTE)
         ? StepRows.text(row).lines().allMatch(rows.inbox.asked::contains)
         : workflow.receiveCount() >= Integer.parseInt(StepRows.text(row));
   }
@@ -338,30 +330,29 @@ final class StoredPath {
     hasSkipped = true;
     rows.pending.clear();
     if (patch.equals(guess)) {
-      stopRow = isOnTrial() ? choice(patch.name, false) : note(DOUBTED, patch.name);
+      stopRow = isOnTrial() ? choice(patch.name, false) : note(Rules.DOUBTED_NOTE, patch.name);
       workflow.hide(Verdict.snooze(Duration.ZERO));
       return;
     }
     Job<?> job = workflow.job;
-    String fact = "has entered the patch \"" + patch.name.substring(PATCH.length()) + "\"";
+    String name = patch.name.substring(Rules.PATCH_PREFIX.length());
+    String kick = workflow.kickCommand(patch.name);
     if (patch.equals(disputed)) {
-      workflow.hide(Verdict.bury("the job " + fact + ", but a worker without it has then taken "
-          + "another path. To continue on that path, run: " + workflow.kickCommand(patch.name)));
+      workflow.hide(Verdict.bury(Rules.disputedAdvice(name, kick)));
       return;
     }
-    job.warn(WarningKind.PATCH_SKIPPED, "Job " + job.id() + " " + fact + ".");
+    job.warn(WarningKind.PATCH_SKIPPED,
+        "Job " + job.id() + " has entered the patch \"" + name + "\".");
     Matcher last = SERIES.matcher(lastSkip);
     int first = last.matches() && Integer.parseInt(last.group(1)) == job.attempt() - 1
         ? Integer.parseInt(last.group(2)) : rows.count;
     Duration age = first >= stored.size() ? Duration.ZERO : Duration.of(
         job.info().getLogMicros() - stored.get(first).getLogMicros(), ChronoUnit.MICROS);
-    if (age.compareTo(SERIES_MAX) < 0) {
-      stopRow = note(SKIPPED, job.attempt() + " " + first);
-      workflow.hide(Verdict.snooze(Times.clamp(age, DELAY_MIN, DELAY_MAX)));
+    if (age.compareTo(Rules.SKIPS_LAST_MAX) < 0) {
+      stopRow = note(Rules.SKIPPED_NOTE, job.attempt() + " " + first);
+      workflow.hide(Verdict.snooze(Times.clamp(age, Rules.SKIP_DELAY_MIN, Rules.SKIP_DELAY_MAX)));
     } else { // Without a note, a kick begins a new series.
-      workflow.hide(Verdict.bury("the job " + fact + ", but no worker has reached it for an hour. "
-          + "Deploy the patch and kick the job, or let this code continue with: "
-          + workflow.kickCommand(patch.name)));
+      workflow.hide(Verdict.bury(Rules.skippedAdvice(name, kick)));
     }
   }
 

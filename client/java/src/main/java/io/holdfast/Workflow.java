@@ -54,7 +54,7 @@ final class Workflow {
   void load(List<Step> stored) {
     stored.forEach(rows::add);
     path.load(stored);
-    if (stored.size() == 1 && stored.get(0).getName().equals("child_starts_over")) {
+    if (stored.size() == 1 && stored.get(0).getName().equals(Rules.STARTS_OVER_NOTE)) {
       warn(WarningKind.CHILD_STARTS_OVER, job.info().getStep(), "has other data");
     }
     if (rows.restart.getRestarts() > 0) {
@@ -79,8 +79,7 @@ final class Workflow {
 
   /** Returns the shell command that makes the job forget a failed step or a patch. */
   String kickCommand(String step) {
-    String word = step.matches("[\\w./:@-]+") ? step : "'" + step.replace("'", "'\\''") + "'";
-    return "holdfast jobs kick " + job.id() + " --step " + word;
+    return StepNames.kickCommand(job.id(), step);
   }
 
   synchronized boolean hasRunningStep() {

@@ -15,11 +15,6 @@ import java.util.Map;
 
 /** A workflow's restarts, cleanup, patches and step keys. Thread-safe. */
 final class WorkflowLife {
-  /** The attribute with a child's step key, unless its parent's id gives that. */
-  private static final String PATH = "holdfast-path";
-  private static final int KEY_BYTES_MAX = 200;
-  private static final int KEY_HASH_BYTES = 16;
-  private static final int RECEIVED_IDS_MAX = 1000;
 
   /** The jobs that this run has named with onAbort. It needs the workflow's lock. */
   final List<FollowUp> aborts = new ArrayList<>();
@@ -34,17 +29,18 @@ final class WorkflowLife {
   }
 
   static Map<String, String> withoutPath(Map<String, String> attributes) {
-    if (!attributes.containsKey(PATH)) {
+    if (!attributes.containsKey(Rules.PATH_ATTRIBUTE)) {
       return attributes;
     }
     var own = new LinkedHashMap<>(attributes);
-    own.remove(PATH);
+    own.remove(Rules.PATH_ATTRIBUTE);
     return Collections.unmodifiableMap(own);
   }
 
   static String stepKey(Job<?> job, String name) {
     String base = job.parentId() == 0 ? Long.toString(job.id()) : job.info()
-        .getAttributesOrDefault(PATH, join(Long.toString(job.parentId()), job.stepName()));
+        .getAttributesOrDefault(Rules.PATH_ATTRIBUTE,
+            join(Long.toString(job.parentId()), job.stepName()));
     String round = job.workflow == null ? "" : job.workflow.rows.round();
     return join(base + round, Checks.text(name, "name"));
   }
@@ -53,16 +49,16 @@ final class WorkflowLife {
   void passPath(JobSpec.Builder child, String name) {
     if (workflow.allowsWaits && (workflow.job.parentId() != 0 || !rows.round().isEmpty())) {
       try {
-        child.putAttributes(PATH, stepKey(workflow.job, name));
+        child.putAttributes(Rules.PATH_ATTRIBUTE, stepKey(workflow.job, name));
         FollowUps.check(workflow.job.queue(), child.build());
       } catch (IllegalArgumentException full) {
-        child.removeAttributes(PATH);
+        child.removeAttributes(Rules.PATH_ATTRIBUTE);
       }
     }
   }
 
   boolean patched(String patch) {
-    String name = StepNames.check(StoredPath.PATCH + Checks.nonEmpty(patch, "name"));
+    String name = StepNames.check(Rules.PATCH_PREFIX + Checks.nonEmpty(patch, "name"));
     synchronized (workflow) {
       workflow.path.reach(name);
       workflow.require("patched").admit(name);
@@ -134,10 +130,11 @@ final class WorkflowLife {
     }
     Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")
         .setRestarts(rows.restart.getRestarts() + 1)
-        .addAllReceivedIds(ids.subList(Math.max(ids.size() - RECEIVED_IDS_MAX, 0), ids.size()));
+        .addAllReceivedIds(
+            ids.subList(Math.max(ids.size() - Rules.RECEIVED_IDS_MAX, 0), ids.size()));
     kept.add(0, (nextData == Payloads.NO_RESULT ? first : first.setResult(nextData)).build());
     if (!aborts.isEmpty()) {
-      kept.add(abortRow(StepRows.CARRIED).build());
+      kept.add(abortRow(Rules.CARRIED_ABORT).build());
     }
     return kept;
   }
@@ -147,10 +144,10 @@ final class WorkflowLife {
     return StepRows.row(StepKind.STEP_KIND_ON_ABORT, name).setOnAbort(last);
   }
 
-  private static String join(String base, String name) {
+  static String join(String base, String name) {
     String key = base + "/" + name.replace("%", "%25").replace("/", "%2F").replace("@", "%40");
     byte[] bytes = key.getBytes(StandardCharsets.UTF_8);
-    return bytes.length <= KEY_BYTES_MAX
-        ? key : key.split("[/@]", 2)[0] + "/" + Children.sha256(bytes, KEY_HASH_BYTES);
+    return bytes.length <= Rules.STEP_KEY_BYTES_MAX
+        ? key : key.split("[/@]", 2)[0] + "/" + Children.sha256(bytes, Rules.STEP_KEY_HASH_BYTES);
   }
 }

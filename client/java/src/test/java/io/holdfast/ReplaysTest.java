@@ -109,7 +109,7 @@ class ReplaysTest extends WithWorkflow {
     try (var log = new Log()) {
       drain(job -> {
         if (ran.isEmpty()) {
-          job.workflow("test").rows.note("card", StepRows.UNSTORED);
+          job.workflow("test").rows.note("card", Rules.UNSTORED_NOTE);
         }
         decline(job);
         job.sleep(DAYS);

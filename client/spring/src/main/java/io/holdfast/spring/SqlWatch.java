@@ -9,23 +9,10 @@ import java.sql.Connection;
 import java.sql.ResultSet;
 import java.util.Arrays;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 import org.springframework.util.ClassUtils;
 
 /** A proxy for a connection or a statement, which reports whether its SQL writes. */
 final class SqlWatch implements InvocationHandler {
-  // The Python library has the same rules.
-  private static final Pattern TEXT = Pattern.compile("(?s)'[^']*'|/\\*.*?\\*/|--[^\\n]*");
-  private static final Pattern WRITE = Pattern.compile(
-      "(?i)\\s*(INSERT|UPDATE|DELETE|MERGE|REPLACE|CREATE|ALTER|DROP|TRUNCATE)\\b");
-  private static final Pattern READ =
-      Pattern.compile("(?i)[\\s(]*(SELECT|WITH|SHOW|SAVEPOINT|RELEASE|ROLLBACK TO)\\b");
-  // A second statement, a write inside a query, or a function that is not known to be pure.
-  private static final Pattern DOUBT = Pattern.compile(
-      "(?i);\\s*\\S|\\b(INTO|DELETE|(?<!FOR )(?<!KEY )UPDATE)\\b|\\b(?!(SELECT|FROM|JOIN|ON|USING"
-      + "|WHERE|AND|OR|NOT|IN|ANY|ALL|EXISTS|AS|BY|HAVING|UNION|WHEN|THEN|ELSE|OVER|FILTER|CAST"
-      + "|COALESCE|COUNT|SUM|MIN|MAX|AVG|LOWER|UPPER|NOW)\\b)\\w+[\"`]?\\s*\\(");
-
   private final Object target;
   private final Consumer<Writes> report;
 
@@ -72,11 +59,12 @@ final class SqlWatch implements InvocationHandler {
   }
 
   private static Writes classify(String sql) {
-    String code = TEXT.matcher(sql).replaceAll(" ");
-    if (WRITE.matcher(code).lookingAt()) {
+    String code = SqlPatterns.TEXT.matcher(sql).replaceAll(" ");
+    if (SqlPatterns.WRITE.matcher(code).lookingAt()) {
       return Writes.SEEN;
     }
-    boolean reads = READ.matcher(code).lookingAt() && !DOUBT.matcher(code).find();
+    boolean reads =
+        SqlPatterns.READ.matcher(code).lookingAt() && !SqlPatterns.DOUBT.matcher(code).find();
     return reads ? Writes.NONE : Writes.UNKNOWN;
   }
 }

@@ -1,0 +1,5 @@
+filegroup(
+    name = "cases",
+    srcs = glob(["*.txt"]),
+    visibility = ["//tests:__subpackages__"],
+)
