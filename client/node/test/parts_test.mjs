@@ -10,7 +10,8 @@ const { describe, fromDuration, toDuration, toMs } = load('../dist/modules/model
 const { parseEndpoints, toText } = load('../dist/modules/transport/endpoints.js');
 const { waitMs } = load('../dist/modules/worker/backoff.js');
 const { Producer } = load('../dist/modules/client/producer.js');
-const { HoldfastError, fromServiceError } = load('../dist/modules/model/errors.js');
+const { HoldfastError } = load('../dist/modules/model/errors.js');
+const { fromEnding } = load('../dist/modules/transport/call_error.js');
 const { Credentials } = load('../dist/modules/transport/credentials.js');
 const { Nodes } = load('../dist/modules/transport/nodes.js');
 const { Warnings } = load('../dist/modules/model/warnings.js');
@@ -66,8 +67,7 @@ test('the wait is a quarter more or less, unless a function gives it', () => {
 });
 
 test('only an error with a reason of Holdfast says that nothing was done', () => {
-  const metadata = { get: () => [] };
-  const error = fromServiceError({ code: 14, details: 'connection dropped', metadata }, 'proxy:1');
+  const error = fromEnding({ code: 14, details: 'connection dropped' }, 'proxy:1');
   assert.deepEqual(
     [error.reason, error.code, error.outcomeKnown, error.retryable],
     ['OUTCOME_UNKNOWN', 'UNAVAILABLE', false, true],
@@ -75,13 +75,12 @@ test('only an error with a reason of Holdfast says that nothing was done', () =>
 });
 
 test('a reset by a proxy is retried, whatever its code', () => {
-  const metadata = { get: () => [] };
   for (const [code, details] of [
     [7, 'Protocol not secure enough'],
     [8, 'Bandwidth exhausted or memory limit exceeded'],
     [13, 'Received RST_STREAM with code 2'],
   ]) {
-    const error = fromServiceError({ code, details, metadata });
+    const error = fromEnding({ code, details });
     assert.deepEqual(
       [error.name, error.outcomeKnown, error.retryable],
       ['Unavailable', false, true],

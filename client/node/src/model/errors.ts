@@ -4,7 +4,7 @@ import { type ServiceError, StatusCode } from './status_code';
 import { NOT_HOLDFAST, describeForeign, kindOfStatus } from './bare_status';
 import { describe, fromDuration } from './duration';
 import { BadRequest, ErrorInfo, RetryInfo } from '../generated/google/rpc/error_details';
-import { Status } from '../generated/google/rpc/status';
+import type { Status } from '../generated/google/rpc/status';
 import { NOT_NOW, QUEUE_FULL, UNSURE, UNSURE_FINAL } from './reasons';
 import { shareAcrossCopies } from './copies';
 
@@ -155,20 +155,6 @@ function withoutReason(
   if (kind === 'temporary' || endpoint === undefined) return new Unavailable(text, facts);
   // Only the cause keeps the foreign code, so that nothing acts on it.
   return new Unavailable(describeForeign(endpoint, code, text), { ...facts, code: 'UNAVAILABLE' });
-}
-
-/**
- * From a call that failed as a whole.
- * @internal
- */
-export function fromServiceError(error: ServiceError, endpoint: string): HoldfastError {
-  const details = error.metadata.get('grpc-status-details-bin')[0];
-  try {
-    if (Buffer.isBuffer(details)) return fromStatus(Status.decode(details), error, endpoint);
-  } catch {
-    // Details that cannot be decoded are not Holdfast's.
-  }
-  return fromStatus({ code: error.code, message: error.details }, error, endpoint);
 }
 
 /**

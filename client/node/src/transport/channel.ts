@@ -1,9 +1,7 @@
 // Starts calls to one node, and connects again when a call needs it. It never repeats a call.
 
-import { warnOnce } from '../model/options';
 import { performance } from '../model/real_time';
-import type { Credentials } from './credentials';
-import { type Link, connector } from './dial';
+import { type Link, type Trust, connector } from './dial';
 import { type Endpoint, toText } from './endpoints';
 import { type Metadata, toHeaders } from './headers';
 import type { Codec } from './messages';
@@ -24,17 +22,20 @@ export class Channel implements SessionOwner {
   private outage: { details: string; backoffMs: number; until: number } | undefined;
 
   /** Throws if the TLS settings are unusable. */
-  constructor(endpoint: Endpoint, credentials: Credentials) {
-    if (process.versions.deno !== undefined) {
-      warnOnce(
-        'Deno is not supported in production: its HTTP/2 client can crash the process when a node ' +
-          'shuts down; use Node.js or Bun',
-      );
-    }
+  constructor(
+    endpoint: Endpoint,
+    credentials: Trust,
+    readonly holdsProcess = true,
+  ) {
     this.host = endpoint.host;
     this.authority = toText(endpoint);
     this.open = connector(endpoint, credentials);
     this.session = new Session(this);
+  }
+
+  /** False: it is closed, or would have to connect again. */
+  get takesCalls(): boolean {
+    return this.session.takesCalls;
   }
 
   start<T>(

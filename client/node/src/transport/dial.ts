@@ -20,7 +20,7 @@ export interface Link {
   session: ClientHttp2Session;
 }
 
-type Trust = Pick<Credentials, 'tls'>;
+export type Trust = Pick<Credentials, 'tls'>;
 
 /** RFC 8305 recommends this head start for each address. */
 const NEXT_ADDRESS_MS = 250;

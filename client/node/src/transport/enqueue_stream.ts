@@ -5,7 +5,7 @@
 //     ▲                                                  │
 //     └─────────── idle, silent, old or ended ───────────┘
 
-import type { Duplex, Receiver } from './duplex';
+import type { Channel } from './channel';
 import { type HoldfastError, Unavailable, fromStatus } from '../model/errors';
 import {
   type EnqueueRequest,
@@ -14,8 +14,10 @@ import {
   EnqueueStreamResponse,
 } from '../generated/holdfast/v1/enqueue';
 import { sizeOf } from '../model/job_spec';
+import type { Ending, Metadata } from './headers';
 import { toBytes } from './messages';
-import type { Caller } from './rpc';
+import { pathOf } from './methods';
+import type { Caller, Listener, Rpc } from './rpc';
 import { clearTimeout, performance, setTimeout } from '../model/real_time';
 
 export const IDLE_MS = 5_000;
@@ -74,10 +76,10 @@ export function unanswered(why: string): HoldfastError {
 }
 
 /** @internal */
-export class EnqueueStream implements Receiver {
+export class EnqueueStream implements Listener<EnqueueStreamResponse> {
   /** It takes no more messages. */
   over = false;
-  private readonly rpc: Duplex;
+  private readonly rpc: Rpc;
   private hasWindow = false;
   private caller: Caller<EnqueueResponse> | undefined;
   private onSilence: (() => void) | undefined;
@@ -88,13 +90,14 @@ export class EnqueueStream implements Receiver {
   private answeredAt = -Infinity;
   private readonly closeAt = performance.now() + AGE_MS_MAX;
 
-  constructor(start: (receiver: Receiver) => Duplex) {
-    this.rpc = start(this);
+  /** It closes the channel when it ends. */
+  constructor(
+    private readonly channel: Channel,
+    metadata: Metadata,
+  ) {
+    const limited = { ...metadata, deadlineMs: DEADLINE_MS };
+    this.rpc = channel.start(pathOf('enqueueStream'), limited, EnqueueStreamResponse, this);
     this.idle = later(() => this.check(), IDLE_MS);
-  }
-
-  get awaitsAnswer(): boolean {
-    return this.caller !== undefined;
   }
 
   takes({ jobs = [], batch, requestSequence }: EnqueueRequest): boolean {
@@ -153,11 +156,12 @@ export class EnqueueStream implements Receiver {
   private finish(): void {
     clearTimeout(this.idle);
     this.rpc.halfClose();
+    this.channel.close();
     this.idle = later(() => this.rpc.cancel(), END_MS);
   }
 
-  received(message: Buffer): void {
-    this.message(EnqueueStreamResponse.decode(message));
+  goaway(): void {
+    this.close();
   }
 
   message({ window, acknowledgements: [answer] = [] }: EnqueueStreamResponse): void {
@@ -167,15 +171,19 @@ export class EnqueueStream implements Receiver {
     this.caller = undefined;
     this.answeredAt = performance.now();
     if (this.over) this.finish();
-    if (answer.error === undefined) caller.answered(answer);
-    else caller.failed(fromStatus(answer.error));
+    if (answer.error === undefined) return caller.answered(answer);
+    try {
+      caller.failed(fromStatus(answer.error));
+    } catch (error) {
+      caller.failed(unanswered(`the answer is damaged: ${String(error)}`));
+    }
   }
 
   /** The end of a stream says nothing about its message. The repeat is a call of its own. */
-  ended(why: string): void {
+  ended({ details }: Ending): void {
     const { caller } = this;
     this.abort();
-    caller?.failed(unanswered(why));
+    caller?.failed(unanswered(details || 'the node has ended it'));
   }
 
   private abort(): void {
@@ -183,5 +191,6 @@ export class EnqueueStream implements Receiver {
     this.caller = undefined;
     clearTimeout(this.idle);
     this.rpc.cancel();
+    this.channel.close();
   }
 }

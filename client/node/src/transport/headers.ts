@@ -3,7 +3,6 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { VERSION } from '../generated/version';
 import { NOT_GRPC } from '../model/bare_status';
-import { type HoldfastError, fromServiceError } from '../model/errors';
 import { StatusCode } from '../model/status_code';
 
 export interface Metadata {
@@ -12,6 +11,8 @@ export interface Metadata {
   queue?: string | undefined;
   /** The codes of the warnings that fail the call. */
   rejected?: string | undefined;
+  /** Whole milliseconds. Only the server watches this deadline. */
+  deadlineMs?: number;
 }
 
 /** model/bare_status.ts sorts the endings without trailers by their `details`. */
@@ -39,7 +40,7 @@ export function toHeaders(
   path: string,
   metadata: Metadata,
 ): OutgoingHttpHeaders {
-  const { authorization, queue, rejected } = metadata;
+  const { authorization, queue, rejected, deadlineMs } = metadata;
   const headers: OutgoingHttpHeaders = {
     ':method': 'POST',
     ':authority': authority,
@@ -51,6 +52,7 @@ export function toHeaders(
   if (authorization !== undefined) headers.authorization = authorization;
   if (queue && /^[!-~]{1,200}$/.test(queue)) headers['holdfast-queue'] = queue;
   if (rejected) headers['holdfast-reject-warnings'] = rejected;
+  if (deadlineMs !== undefined) headers['grpc-timeout'] = `${deadlineMs}m`;
   return headers;
 }
 
@@ -74,12 +76,8 @@ export function ifNotGrpc(headers: IncomingHttpHeaders): Ending | undefined {
   return { code: BY_HTTP_STATUS[status] ?? StatusCode.UNKNOWN, details };
 }
 
-export function fromEnding({ code, details, trailers }: Ending, endpoint: string): HoldfastError {
-  const get = (name: string): (string | Buffer)[] => {
-    const values = [trailers?.[name] ?? []].flat();
-    return name.endsWith('-bin') ? values.map((value) => Buffer.from(value, 'base64')) : values;
-  };
-  const error = new Error(`${code} ${StatusCode[code]}: ${details}`);
-  const cause = Object.assign(error, { code, details, metadata: { get } });
-  return fromServiceError(cause, endpoint);
+/** The encoded google.rpc.Status. Each error of Holdfast's services has one. */
+export function detailsIn({ trailers }: Ending): Buffer | undefined {
+  const [details] = [trailers?.['grpc-status-details-bin'] ?? []].flat();
+  return details === undefined ? undefined : Buffer.from(details, 'base64');
 }

@@ -2,9 +2,8 @@
 
 import { Channel } from './channel';
 import { Deadlines } from './deadlines';
-import { Duplex } from './duplex';
 import { type Endpoint, toText } from './endpoints';
-import { DEADLINE_MS, Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
+import { Demand, EnqueueStream, SILENCE_MS_MAX, unanswered } from './enqueue_stream';
 import { HoldfastError, isForeign, noAnswer } from '../model/errors';
 import type { EnqueueRequest, EnqueueResponse } from '../generated/holdfast/v1/enqueue';
 import { WorkResponse } from '../generated/holdfast/v1/work';
@@ -14,7 +13,7 @@ import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } fr
 import { NODE_INFO, NodeHints } from './node_hints';
 import { VERSION_OF_NODE_INFO, checkUnknownMethod, newFieldIn, requireLevel } from './old_servers';
 import type { Routes } from './routes';
-import { fromEnding } from './headers';
+import { fromEnding } from './call_error';
 import { type Codec, toBytes } from './messages';
 import type { Caller, Listener, Rpc } from './rpc';
 import { performance } from '../model/real_time';
@@ -278,19 +277,11 @@ export class Node {
 
   /** Opens a stream if more enqueues are likely. */
   private enqueued(authorization = this.credentials.fixed): void {
-    const { endpoint, credentials } = this;
     if (this.enqueues?.over === false || !this.demand.opens()) return;
-    // Only the node watches the deadline: here it could pass while a handler blocks the event loop.
-    const target = {
-      endpoint,
-      credentials,
-      authorization,
-      path: pathOf('enqueueStream'),
-      deadlineMs: DEADLINE_MS,
-      rejected: this.rejected,
-    };
     try {
-      this.enqueues = new EnqueueStream((stream) => new Duplex(target, stream));
+      // While a message is in flight, the deadline of its attempt keeps the process alive.
+      const channel = new Channel(this.endpoint, this.credentials, false);
+      this.enqueues = new EnqueueStream(channel, { authorization, rejected: this.rejected });
       this.isTokenOfStream = (other) => other === authorization;
     } catch {
       // The enqueues stay calls. An exception in a stream's listener would end the process.

@@ -17,6 +17,7 @@ import {
   moreTelling,
   wasNotSent,
 } from '../model/errors';
+import { warnOnce } from '../model/options';
 import { keyOf } from './hints';
 import { isTooLargeToCopy, mayOverlap, takesRequestId, takesSlot } from './methods';
 import { Node, type RequestOf, type ResponseOf, type StopSignal, type UnaryMethod } from './node';
@@ -75,6 +76,9 @@ const OVERLAP_MS = 500;
 const BLOCKED_MS = 2_000;
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
+const NO_DENO =
+  'Deno is not supported in production: its HTTP/2 client can crash the process when a node ' +
+  'shuts down; use Node.js or Bun';
 const IN_SLOT = { requestIdInSlot: true };
 /** If a leader that a node has named gives one of these, the configured endpoints decide. */
 const DOUBTFUL_CODES = new Set(['UNAUTHENTICATED', 'UNIMPLEMENTED', 'INTERNAL']);
@@ -155,6 +159,7 @@ export class Nodes implements Service {
     const connect = (endpoint: Endpoint, isHinted: boolean): Node =>
       new Node(endpoint, credentials, { routes: this.routes, isHinted, rejected });
     credentials.warnIfExposed(endpoints);
+    if (process.versions.deno !== undefined) warnOnce(NO_DENO);
     // A token in plaintext goes only where the user has sent it.
     if (followLeaders && !credentials.exposesToken) {
       this.routes = new Routes((endpoint) => connect(endpoint, true));

@@ -17,6 +17,8 @@ import { type Codec, MessageReader, withPrefix } from './messages';
 export interface Listener<T> {
   headers?(headers: IncomingHttpHeaders): void;
   message(message: T): void;
+  /** The server is about to close the connection. The call can still finish. */
+  goaway?(): void;
   /** Once, and last. Its code is OK if the node has ended the call without an error. */
   ended(end: Ending): void;
 }
@@ -31,7 +33,7 @@ const MESSAGE_BYTES_MAX = 128 << 20;
 
 export class Rpc<T = unknown> {
   private stream: ClientHttp2Stream | undefined;
-  /** The writes that wait for the connection: at most one message, and the end. */
+  /** The writes that wait for the connection. */
   private readonly early: ((stream: ClientHttp2Stream) => void)[] = [];
   private readonly reader = new MessageReader(MESSAGE_BYTES_MAX);
   private status: Ending | undefined;
@@ -42,14 +44,14 @@ export class Rpc<T = unknown> {
   constructor(
     headers: OutgoingHttpHeaders,
     private readonly codec: Pick<Codec<T>, 'decode'>,
-    private readonly listener: Listener<T>,
+    readonly listener: Listener<T>,
     private readonly owner: { forget(rpc: Rpc): void },
   ) {
     this.headers = () => headers;
   }
 
-  /** REQUIRES: the previous message is `written`. */
-  send(message: Buffer, written: () => void): void {
+  /** The caller bounds the messages that are not yet `written`. */
+  send(message: Buffer, written?: () => void): void {
     if (this.fits(message)) this.write((stream) => stream.write(withPrefix(message), written));
   }
 

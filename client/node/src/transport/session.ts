@@ -13,6 +13,8 @@ import type { Rpc } from './rpc';
 export interface SessionOwner {
   readonly host: string;
   readonly open: (address: string) => Link;
+  /** Whether open calls keep the process alive. An idle session never does. */
+  readonly holdsProcess: boolean;
   /** The time between pings. It doubles when a server complains about them. */
   pingTicks: number;
   dialled(failure: string | undefined): void;
@@ -26,7 +28,6 @@ const IDLE_TICKS = 1_800;
 /** HTTP/2 has 2^30 ids for a client's streams. */
 const CALLS_MAX = 1e9;
 
-/** It keeps the process alive only while it has calls. */
 export class Session {
   private readonly calls = new Set<Rpc>();
   private readonly dial: Dial;
@@ -48,7 +49,7 @@ export class Session {
 
   add(rpc: Rpc): void {
     this.idleTicks = 0;
-    if (this.calls.add(rpc).size === 1) this.ticker.ref();
+    if (this.calls.add(rpc).size === 1 && this.owner.holdsProcess) this.ticker.ref();
     if (this.link !== undefined) rpc.begin(this.link.session);
     if (++this.callCount === CALLS_MAX) this.retire();
   }
@@ -78,6 +79,7 @@ export class Session {
       // connections, a healthy Work stream would then seem silent.
       session.close = () => undefined;
       this.retire();
+      for (const rpc of this.calls) rpc.listener.goaway?.();
     });
     for (const rpc of this.calls) rpc.begin(session);
   }

@@ -4,7 +4,7 @@
 import type { HoldfastError } from '../model/errors';
 import { WorkRequest, type WorkResponse } from '../generated/holdfast/v1/work';
 import { StatusCode } from '../model/status_code';
-import { fromEnding } from '../transport/headers';
+import { fromEnding } from '../transport/call_error';
 import { toBytes } from '../transport/messages';
 import type { Node } from '../transport/node';
 import { ReceivedLeases } from './received_leases';

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { isForeign, wasNotSent } from '../../dist/modules/model/errors.js';
 import { Channel } from '../../dist/modules/transport/channel.js';
 import { Credentials } from '../../dist/modules/transport/credentials.js';
-import { fromEnding } from '../../dist/modules/transport/headers.js';
+import { fromEnding } from '../../dist/modules/transport/call_error.js';
 import { MessageReader, withPrefix } from '../../dist/modules/transport/messages.js';
 import { until } from '../support/cluster.mjs';
 

@@ -109,10 +109,12 @@ test('deadlines pass while a test has replaced the timers', async (t) => {
   assert.equal(await expired, silent);
 });
 
+const streamOn = (rpc) => new EnqueueStream({ start: () => rpc, close() {} }, {});
+
 test('a stream closes after it has been idle, but not during a slow answer', (t) => {
   withClock(t, ({ pass }) => {
     const rpc = { send() {}, halfClose() {}, cancel() {} };
-    const stream = new EnqueueStream(() => rpc);
+    const stream = streamOn(rpc);
     stream.message({ window: {} });
     for (const answerMs of [1, SILENCE_MS_MAX - 7, 1]) {
       pass(IDLE_MS - 1);
@@ -129,7 +131,7 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
 test('a silent stream hands its message back, but not after blocks of the event loop', (t) => {
   withClock(t, ({ block, pass, holds }) => {
     const onSilence = t.mock.fn();
-    const stream = new EnqueueStream(() => ({ send() {}, cancel() {} }));
+    const stream = streamOn({ send() {}, cancel() {} });
     stream.message({ window: {} });
     stream.send({}, { answered() {} }, onSilence);
     block(IDLE_MS);
@@ -141,13 +143,13 @@ test('a silent stream hands its message back, but not after blocks of the event 
     assert.equal(onSilence.mock.callCount(), 0);
     pass(SILENCE_MS_MAX - 499);
     assert.deepEqual([onSilence.mock.callCount(), stream.over], [1, true]);
-    stream.ended('it was closed');
+    stream.ended({ details: 'it was closed' });
   });
 });
 
 test('the messages of a stream share a timer, and one that is given up is not repeated', (t) => {
   withClock(t, ({ pass, created }) => {
-    const stream = new EnqueueStream(() => ({ send() {}, cancel() {} }));
+    const stream = streamOn({ send() {}, cancel() {} });
     for (let i = 0; i < 1_000; ++i) {
       stream.send({}, { answered() {} }, assert.fail);
       pass(1);
@@ -185,7 +187,7 @@ test('a job a second is worth a stream, and asks for a hint with every eleventh'
 test('a busy stream closes before its deadline', (t) => {
   withClock(t, ({ pass }) => {
     const rpc = { send() {}, halfClose: t.mock.fn(), cancel() {} };
-    const stream = new EnqueueStream(() => rpc);
+    const stream = streamOn(rpc);
     stream.message({ window: {} });
     while (stream.takes({})) {
       stream.send({}, { answered() {} });

@@ -190,7 +190,7 @@ function takeOver(lease: Known, time: bigint, heartbeat: bigint): boolean {
   const first = at;
   const report =
     reports.get(lease.owner)?.report ??
-    new StuckReport(owner.subscription, (tries) => calls.open(first + tries, 'Work'));
+    new StuckReport(owner.subscription, (tries, listener) => calls.work(first + tries, listener));
   report.addHandler();
   reports.set(lease.owner, { report, heartbeat });
   if (owner.killAfterMs < Infinity && doom?.heartbeat !== heartbeat) {
@@ -258,7 +258,7 @@ function tick(): void {
 }
 
 parentPort?.on('message', (update: ThreadUpdate) => {
-  if ('authorization' in update) calls.authorization = update.authorization;
+  if ('authorization' in update) data.authorization = update.authorization;
   else if ('action' in update) pending.update(update);
   else if ('relayed' in update) relay(update.lease, update.relayed);
   else if (update.owner === undefined) data.owners.delete(update.id);

@@ -1,5 +1,5 @@
-// The few protobuf messages of the renewal thread, written and read by hand, because the thread
-// can import only Node's own modules.
+// The few protobuf messages of the renewal thread, written and read by hand, because the generated
+// code would make the thread slow to start.
 
 export interface WireLease {
   jobId: bigint;
@@ -30,20 +30,13 @@ function leaseFields(leases: readonly WireLease[]): number[] {
   );
 }
 
-function grpcMessage(bytes: number[]): Buffer {
-  const message = Buffer.alloc(5 + bytes.length);
-  message.writeUInt32BE(bytes.length, 1);
-  message.set(bytes, 5);
-  return message;
-}
-
 export function touchRequest(leases: readonly WireLease[]): Buffer {
-  return grpcMessage(leaseFields(leases));
+  return Buffer.from(leaseFields(leases));
 }
 
 /** A PendingJob has the fields of a lease. */
 export function settlePendingRequest(jobs: readonly WireLease[], action: number): Buffer {
-  return grpcMessage([...leaseFields(jobs), 16, action]);
+  return Buffer.from([...leaseFields(jobs), 16, action]);
 }
 
 function leaseLength(leaseMs: number): number[] {
@@ -60,12 +53,12 @@ export function progressRequest(
   const double = Buffer.alloc(8);
   double.writeDoubleLE(fraction ?? 0);
   const progress = [...(fraction === undefined ? [] : [9, ...double]), ...nested(2, text)];
-  return grpcMessage([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(3, progress)]);
+  return Buffer.from([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(3, progress)]);
 }
 
 /** `leaseMs`: as for progress. */
 export function logRequest(lease: WireLease, log: string, leaseMs = 0): Buffer {
-  return grpcMessage([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(5, log)]);
+  return Buffer.from([...leaseFields([lease]), ...leaseLength(leaseMs), ...nested(5, log)]);
 }
 
 /** Without a failure, the jobs are given back unharmed. */
@@ -73,30 +66,24 @@ export function releaseRequest(
   leases: readonly WireLease[],
   failure?: { message: string; stack: string; worker: string },
 ): Buffer {
-  if (failure === undefined) return grpcMessage(leaseFields(leases));
+  if (failure === undefined) return Buffer.from(leaseFields(leases));
   const report = [
     ...nested(1, 'Error'),
     ...nested(2, failure.message),
     ...nested(3, failure.stack),
     ...nested(4, failure.worker),
   ];
-  return grpcMessage([...leaseFields(leases), 16, RELEASE_MODE_FAIL, ...nested(7, report)]);
+  return Buffer.from([...leaseFields(leases), 16, RELEASE_MODE_FAIL, ...nested(7, report)]);
 }
 
 /** A WorkRequest that says that the worker is stuck, after the encoded fields in `start`. */
 export function stuckRequest(handlers: number, start: Uint8Array = new Uint8Array()): Buffer {
-  return grpcMessage([...start, ...nested(5, [8, ...varint(BigInt(handlers)), 16, 1])]);
+  return Buffer.from([...start, ...nested(5, [8, ...varint(BigInt(handlers)), 16, 1])]);
 }
 
-/** Whether the WorkResponses, each with its gRPC header, say that the node is about to stop. */
-export function hasDrain(messages: Buffer): boolean {
-  for (let begin = 0; begin + 5 <= messages.length;) {
-    const end = begin + 5 + messages.readUInt32BE(begin + 1);
-    if (end > messages.length) break;
-    for (const [number] of fields(messages.subarray(begin + 5, end))) if (number === 5) return true;
-    begin = end;
-  }
-  return false;
+/** Whether a WorkResponse says that the node is about to stop. */
+export function hasDrain(message: Buffer): boolean {
+  return [...fields(message)].some(([number]) => number === 5);
 }
 
 /** The fields of a protobuf message: varints as numbers, others as bytes. */
