@@ -185,6 +185,7 @@ function reachable(entry, ending) {
 function prune() {
   const needed = new Set([
     ...reachable(join(MODULES, 'index.js'), '.js'),
+    ...reachable(join(MODULES, 'job/renewal/renewal_calls.js'), '.js'),
     ...reachable(join(DIST, 'index.d.ts'), '.d.ts'),
   ]);
   const files = filesBelow(DIST);

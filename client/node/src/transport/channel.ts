@@ -38,6 +38,10 @@ export class Channel implements SessionOwner {
     return this.session.takesCalls;
   }
 
+  get isConnected(): boolean {
+    return this.session.takesCalls && this.session.isDialled;
+  }
+
   start<T>(
     path: string,
     metadata: Metadata,

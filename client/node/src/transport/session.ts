@@ -47,6 +47,10 @@ export class Session {
     return !this.isRetired && !this.link?.session.closed && !this.link?.session.destroyed;
   }
 
+  get isDialled(): boolean {
+    return this.link !== undefined;
+  }
+
   add(rpc: Rpc): void {
     this.idleTicks = 0;
     if (this.calls.add(rpc).size === 1 && this.owner.holdsProcess) this.ticker.ref();
