@@ -4,9 +4,16 @@
 //       └──────────┴──────────an error, or silence: its calls fail────────▲
 //
 // Calls wait until the node has sent its settings. So after a failed dial, none has been sent.
-// Time is counted in ticks, because a block of the event loop makes only one.
+// Waits are counted in ticks, because a block of the event loop makes only one. A ping is also due
+// by the clock, because a firewall may have forgotten the connection of a frozen process.
 
-import { clearInterval, setImmediate, setInterval, setTimeout } from '../model/real_time';
+import {
+  clearInterval,
+  performance,
+  setImmediate,
+  setInterval,
+  setTimeout,
+} from '../model/real_time';
 import { Dial, type Link, destroy, onLoss } from './dial';
 import type { Rpc } from './rpc';
 
@@ -37,6 +44,7 @@ export class Session {
   private callCount = 0;
   /** Since the dial began or ended, or since the last pong. */
   private ticks = 0;
+  private heardAt = 0;
   private idleTicks = 0;
 
   constructor(private readonly owner: SessionOwner) {
@@ -75,7 +83,7 @@ export class Session {
     this.owner.dialled(typeof result === 'string' ? result : undefined);
     if (typeof result === 'string') return this.fail(result);
     const { session } = (this.link = result);
-    this.ticks = 0;
+    this.heard();
     onLoss(result, (why) => this.fail(`Connection dropped: ${why}`));
     session.on('goaway', (_code, _lastStream, reason?: Buffer) => {
       if (String(reason) === 'too_many_pings') this.owner.pingTicks *= 2;
@@ -88,9 +96,15 @@ export class Session {
     for (const rpc of this.calls) rpc.begin(session);
   }
 
+  private heard(): void {
+    this.ticks = 0;
+    this.heardAt = performance.now();
+  }
+
   private tick(): void {
     const { link, owner } = this;
-    this.ticks += 1;
+    const isPingDue = link && performance.now() >= this.heardAt + owner.pingTicks * TICK_MS;
+    this.ticks = Math.max(this.ticks + 1, isPingDue ? owner.pingTicks : 0);
     if (link === undefined) {
       if (this.ticks >= DIAL_TICKS) this.dialled(`No connection established in ${DIAL_TICKS} s`);
     } else if (this.calls.size === 0 && ++this.idleTicks >= IDLE_TICKS) {
@@ -98,7 +112,7 @@ export class Session {
     } else if (this.ticks >= owner.pingTicks + PONG_TICKS) {
       this.fail('Connection dropped: no response to a ping');
     } else if (this.ticks === owner.pingTicks && !link.session.destroyed) {
-      link.session.ping((error) => error ?? (this.ticks = 0));
+      link.session.ping((error) => error ?? this.heard());
     }
   }
 

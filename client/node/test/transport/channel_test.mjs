@@ -119,6 +119,21 @@ test('a pong keeps the connection, and a complaint halves the pings', LIMIT, asy
   assert.equal(channel.pingTicks, 16);
 });
 
+// The time until the next ping once counted only while the process ran.
+test('a thawed process pings at once, and waits five ticks for the pong', LIMIT, async (t) => {
+  const { channel, held } = await hold(t);
+  let now = performance.now() + 20_000;
+  t.mock.method(performance, 'now', () => now);
+  tick(channel, 1);
+  await until(() => channel.session.heardAt === now, 2_000);
+  now += 20_000;
+  tick(channel, 5);
+  assert.ok(channel.session.takesCalls);
+  tick(channel, 1);
+  assert.equal(channel.session.takesCalls, false);
+  assert.match((await held).message, /no response to a ping/);
+});
+
 test('after a GOAWAY, an open call finishes and a new one connects again', LIMIT, async (t) => {
   const { server, channel, held, stream } = await hold(t);
   stream.session.goaway();
