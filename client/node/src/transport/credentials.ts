@@ -6,7 +6,7 @@ import { OptionNames, warnOnce } from '../model/options';
 import { optional, show, toFlag } from '../model/values';
 
 export interface TlsOptions {
-  /** Certificates to trust, in PEM; by default those that Node trusts. */
+  /** Certificates to trust, in PEM; by default the system's and those that Node trusts. */
   ca?: Buffer | string;
   /** This client's certificate and key, in PEM, where servers ask for them. */
   cert?: Buffer | string;

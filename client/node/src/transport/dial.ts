@@ -14,6 +14,7 @@ import {
 import { clearTimeout, nextTick, setImmediate, setTimeout } from '../model/real_time';
 import type { Credentials } from './credentials';
 import type { Endpoint } from './endpoints';
+import { trustSystemRoots } from './system_roots';
 
 export interface Link {
   socket: Socket;
@@ -47,6 +48,7 @@ function tlsOptions(endpoint: Endpoint, { tls }: Trust): ConnectionOptions {
 export function connector(endpoint: Endpoint, credentials: Trust): (host: string) => Link {
   const tls = credentials.tls && tlsOptions(endpoint, credentials);
   const secure = tls && { ...tls, secureContext: createSecureContext(tls) };
+  if (secure && secure.ca === undefined) trustSystemRoots(secure.secureContext);
   return (host) => {
     const address = { host, port: endpoint.port, autoSelectFamily: true };
     const socket = secure ? connectSecurely({ ...address, ...secure }) : connectPlainly(address);

@@ -1,11 +1,11 @@
 // TLS and tokens, for calls, streams and the thread that renews leases.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createSecureServer, createServer as createHttp2Server } from 'node:http2';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
 import { credentials } from '@grpc/grpc-js';
@@ -104,6 +104,40 @@ test("the renewal thread trusts gRPC's default roots too", async (t) => {
     await until(hasProgress);
   });
   await until(() => worker.status().counts.done === 1);
+});
+
+test("calls and renewals trust the system's CAs, beside those of Node", async () => {
+  const [ca, other, hashed] = ['ca.pem', 'other/ca.pem', 'hashed'].map((one) => join(folder, one));
+  execFileSync(process.env.HOLDFAST_BIN, ['cert', 'create', `--dir=${dirname(other)}`, '--node=1']);
+  mkdirSync(hashed);
+  writeFileSync(join(hashed, '0123abcd.0'), tls.ca);
+  const damaged = join(folder, 'damaged.pem');
+  writeFileSync(damaged, `-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n${tls.ca}`);
+  const run = (env, own) => {
+    const source = `import { Client, Worker } from '${new URL('../../dist/index.mjs', import.meta.url)}';
+      const tls = ${JSON.stringify({ ...tls, ca: own })};
+      const hf = new Client('${cluster.endpoints[0]}', { tls, timeout: process.env.WAIT });
+      const id = await hf.enqueue('system', 0, { lease: '1h' });
+      // The renewal thread sends the progress.
+      new Worker(hf, 'system', async (job) => {
+        job.progress(0.5);
+        while (!(await hf.getJob(id)).progress);
+        process.exit(0);
+      });`;
+    const options = { env: { ...process.env, ...env }, encoding: 'utf8', timeout: 60_000 };
+    return spawnSync(process.execPath, ['--input-type=module', '--eval', source], options);
+  };
+  for (const env of [
+    { SSL_CERT_FILE: damaged },
+    { SSL_CERT_DIR: hashed },
+    { SSL_CERT_FILE: other, NODE_EXTRA_CA_CERTS: ca },
+  ]) {
+    const { status, stderr } = run(env);
+    assert.equal(status, 0, `${inspect(env)}: ${stderr}`);
+  }
+  // A client with its own CA trusts no other.
+  const { status, stderr } = run({ SSL_CERT_FILE: ca, WAIT: '1s' }, readFileSync(other, 'utf8'));
+  assert.equal(status, 1, stderr);
 });
 
 test('a worker outlives its token if it can get another', async (t) => {
