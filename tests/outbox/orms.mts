@@ -3,12 +3,19 @@
 import assert from 'node:assert/strict';
 import { PrismaPg } from '@prisma/adapter-pg';
 import { PrismaClient } from '@prisma/client';
+import {
+  defineContract,
+  postgres15,
+  postgresDriver,
+} from '@prisma/orm-postgres/contract-builder';
+import createPrisma8 from '@prisma/orm-postgres/runtime';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { drizzle as drizzlePostgresJs } from 'drizzle-orm/postgres-js';
 import { Outbox, type OutboxTransaction } from 'holdfast';
 import createKnex from 'knex';
 import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely';
 import pg from 'pg';
+import pgPromise from 'pg-promise';
 import postgres from 'postgres';
 import { Sequelize } from 'sequelize';
 import { DataSource, EntitySchema } from 'typeorm';
@@ -17,6 +24,10 @@ const [queue, odd] = process.argv.slice(2);
 const url = process.env.DATABASE_URL!;
 const pool = new pg.Pool({ connectionString: url });
 const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
+const requiredCapabilities = [...postgres15, ...postgresDriver] as const;
+const contract = defineContract({ requiredCapabilities }, () => ({ models: {} }));
+const prisma8 = createPrisma8({ contract, url });
+const pgp = pgPromise()(url);
 const knex = createKnex({ client: 'pg', connection: url });
 const kysely = new Kysely({
   dialect: new PostgresDialect({ pool }),
@@ -32,6 +43,8 @@ type Work = (transaction: OutboxTransaction) => Promise<void>;
 const ways: Record<string, (work: Work) => Promise<unknown>> = {
   prisma: (work) => prisma.$transaction(work, patient),
   'prisma-extended': (work) => prisma.$extends({}).$transaction(work, patient),
+  'prisma-8': (work) => prisma8.transaction(work),
+  'pg-promise': (work) => pgp.tx(work),
   drizzle: (work) => drizzle(url).transaction(work),
   'drizzle-postgres-js': (work) => drizzlePostgresJs(url).transaction(work),
   knex: (work) => knex.transaction(work),
@@ -57,6 +70,8 @@ for (const [name, inTransaction] of Object.entries(ways)) {
 
 // A savepoint rolls back, and its transaction commits.
 await drizzle(url).transaction((tx) => rollsBack(tx.transaction(undone)));
+await prisma8.transaction((tx) => rollsBack(tx.transaction(undone)));
+await pgp.tx((tx) => rollsBack(tx.tx(undone)));
 await knex.transaction((tx) => rollsBack(tx.transaction(undone)));
 await sequelize.transaction((tx) => rollsBack(sequelize.transaction({ transaction: tx }, undone)));
 await typeorm.transaction((tx) => rollsBack(tx.transaction(undone)));
@@ -70,6 +85,7 @@ for (const root of [
   pool,
   prisma,
   prisma.$extends({}),
+  prisma8,
   drizzle(url),
   knex,
   kysely,
@@ -78,8 +94,10 @@ for (const root of [
 ]) {
   await assert.rejects(outbox.enqueue(root as never, queue, 1), /TypeError.*would write outside/);
 }
-for (const root of [typeorm, typeorm.manager, typeorm.getRepository(User)]) {
+for (const root of [typeorm, typeorm.manager, typeorm.getRepository(User), pgp]) {
   await assert.rejects(outbox.enqueue(root, queue, 1), { reason: 'WARNING_REJECTED' });
 }
+await prisma8.transaction(async (tx) => void (ended = tx));
+await assert.rejects(outbox.enqueue(ended as never, queue, 1), /transaction/i);
 await new Outbox({ warnings: 'warn' }).enqueue(typeorm, queue, 'DataSource');
 process.exit(0);

@@ -8,9 +8,12 @@ from tests.outbox.case import Case, node_project
 
 PACKAGES = ["@prisma/adapter-pg@7.10.1", "@prisma/client@7.10.1", "prisma@7.10.1", "pg@8.23.1",
             "@types/pg@8.23.1", "drizzle-orm@0.45.4", "knex@3.3.0", "kysely@0.28.21",
-            "postgres@4.4.0", "sequelize@6.37.8", "typeorm@1.1.4"]
-WAYS = ["prisma", "prisma-extended", "drizzle", "drizzle-postgres-js", "knex", "kysely",
-        "sequelize", "typeorm", "typeorm-repository", "typeorm-runner", "postgres-js"]
+            "postgres@4.4.0", "sequelize@6.37.8", "typeorm@1.1.4", "pg-promise@12.7.1",
+            *(f"@prisma/orm-{name}@8.0.1"
+              for name in ("postgres", "framework", "family-sql", "target-postgres", "toolchain"))]
+WAYS = ["prisma", "prisma-extended", "prisma-8", "pg-promise", "drizzle", "drizzle-postgres-js",
+        "knex", "kysely", "sequelize", "typeorm", "typeorm-repository", "typeorm-runner",
+        "postgres-js"]
 ODD = "'; -- ? :rows $1 $$ {} \\ \" é😀"
 SCHEMA = """
 datasource db {

@@ -12,7 +12,7 @@ import { OptionNames } from '../model/options';
 import { toTracing } from '../job/tracing';
 import { optional, show, toText } from '../model/values';
 import { Warnings } from '../model/warnings';
-import { type OutboxTransaction, isTypeOrmPool, writerOf } from './transactions';
+import { type OutboxTransaction, describePool, writerOf } from './transactions';
 
 export interface OutboxOptions extends Pick<ClientOptions, 'codec' | 'inject' | 'openTelemetry'> {
   /** `name` or `schema.name`, in lower case. By default `holdfast_outbox`. */
@@ -156,7 +156,8 @@ export class Outbox {
         throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);
       }
       specs.forEach(checkStored);
-      if (isTypeOrmPool(client)) this.encoder.giveWarning('outbox_outside_transaction', queue, '');
+      const pool = describePool(client);
+      if (pool !== undefined) this.encoder.giveWarning('outbox_outside_transaction', queue, pool);
       await run(this.insert, JSON.stringify(specs.map((spec) => toRow(queue, spec))));
     };
   }

@@ -6,7 +6,10 @@ export interface PgClient {
   query(text: string, values: string[]): Promise<unknown>;
 }
 
-/** An open transaction of pg, TypeORM, Prisma, Drizzle, Knex, Kysely, Sequelize or postgres.js. */
+/**
+ * An open transaction of pg, pg-promise, TypeORM, Prisma, Drizzle, Knex, Kysely, Sequelize or
+ * postgres.js.
+ */
 export type OutboxTransaction =
   | PgClient
   | { $executeRawUnsafe: unknown }
@@ -21,6 +24,8 @@ type Members = Record<string, unknown>;
 interface Driver {
   /** A method that the drivers after it lack. */
   method: string;
+  /** Narrows the match, if they have that method too. */
+  matches?(db: Members): boolean;
   /** If `db` would take its own connection: what it is, and what to pass instead. */
   mistake?(db: Members): false | [string, string];
   /** `sql` has the one parameter `$1`. */
@@ -39,7 +44,18 @@ function hasEnded(drizzle: {
 }
 
 const DRIVERS: readonly Driver[] = [
-  // Anything with `query` counts as pg, so wrappers work whatever else they have.
+  // Prisma 8 runs only plans. Its `query` rejects a text.
+  {
+    method: 'execute',
+    matches: (db) => 'orm' in db && typeof (db.raw as Members | undefined)?.sql === 'function',
+    mistake: (db) => !('invalidated' in db) && ["Prisma's client", 'the argument of transaction()'],
+    run: (db, sql, value) => {
+      const parts = sql.split('$1');
+      const statement = call(db.raw, 'sql', Object.assign(parts, { raw: [...parts] }), value);
+      return call(db, 'execute', call(call(statement, 'affectedCount'), 'build'));
+    },
+  },
+  // Anything else with `query` counts as pg, so wrappers work whatever else they have.
   {
     method: 'query',
     mistake: (db) =>
@@ -98,11 +114,13 @@ const DRIVERS: readonly Driver[] = [
  */
 export function writerOf(transaction: unknown): (sql: string, value: string) => unknown {
   const db = Object(transaction) as Members;
-  const driver = DRIVERS.find(({ method }) => typeof db[method] === 'function');
+  const driver = DRIVERS.find(
+    (one) => typeof db[one.method] === 'function' && (one.matches?.(db) ?? true),
+  );
   if (driver === undefined) {
     throw new TypeError(
-      'client: the first argument must be a PostgreSQL transaction of pg, Prisma, Drizzle, Knex, ' +
-        'Kysely, Sequelize, TypeORM or postgres.js',
+      'client: the first argument must be a PostgreSQL transaction of pg, pg-promise, Prisma, ' +
+        'Drizzle, Knex, Kysely, Sequelize, TypeORM or postgres.js',
     );
   }
   const mistake = driver.mistake?.(db);
@@ -112,11 +130,15 @@ export function writerOf(transaction: unknown): (sql: string, value: string) => 
 }
 
 /**
- * Whether it is TypeORM's DataSource, or a manager or repository that takes a connection from it
- * for each statement. Released programs may pass those, so they cause only a warning.
+ * For an object that takes a connection from a pool for each statement: the detail of a warning.
+ * Released programs may pass those of TypeORM and pg-promise, so they are not rejected.
  * @internal
  */
-export function isTypeOrmPool(transaction: object): boolean {
+export function describePool(transaction: object): string | undefined {
+  if ('$pool' in transaction && '$config' in transaction) {
+    return "This is pg-promise's database object: pass the argument of tx().";
+  }
   const manager = ((transaction as Members).manager ?? transaction) as Members;
-  return manager['@instanceof'] === Symbol.for('EntityManager') && !manager.queryRunner;
+  const isManager = manager['@instanceof'] === Symbol.for('EntityManager');
+  return isManager && !manager.queryRunner ? '' : undefined;
 }
