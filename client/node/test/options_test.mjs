@@ -260,6 +260,11 @@ test('misspellings and options of other libraries are refused, with advice', asy
     [client, { connection: {} }, /first argument/],
     [update, { retryPolicy: { attempts: 3 } }, /use 'maxAttempts'/],
     [update, { maxRate: { max: 3 } }, /use 'jobs'/],
+    [update, { maxRate: { jobs: 3, per: 60 } }, /'per': use 'period'/],
+    [update, { groupMaxRate: { jobs: 3, interval: 'minute' } }, /use 'period'/],
+    [update, { maxRate: { jobs: 3, windowMs: 60_000 } }, /use 'period'/],
+    [update, { retryPolicy: { retries: 3 } }, /'retries': use 'maxAttempts'/],
+    [update, { retryPolicy: { maximumAttempts: 3 } }, /use 'maxAttempts'/],
     [update, { colour: 'red' }, /no option 'colour'/],
     [(o) => new Retry(o), { delai: 3 }, /did you mean 'delay'/],
     [(o) => hf.enqueue('q', 'welcome', {}, o), { delay: 1 }, /a job has no name/],
@@ -268,6 +273,23 @@ test('misspellings and options of other libraries are refused, with advice', asy
   for (const [call, options, message] of cases) {
     await assert.rejects(async () => call(options), { name: 'TypeError', message });
   }
+});
+
+// `{ jobs: 10, per: '1m' }` once set 10 a second.
+test('a rate has the period that its author meant', async (t) => {
+  const warn = t.mock.method(console, 'warn', noop);
+  for (const [given, period] of [
+    [{ per: '1m' }, 60_000],
+    [{ window: '1h30m' }, 5_400_000],
+    [{ per: 'second' }, 1_000],
+    [{ interval: 1_000 }, 1_000],
+    [{ every: '1h', period: '1m' }, 60_000],
+  ]) {
+    await hf.updateQueue('rated', { maxRate: { jobs: 10, ...given } });
+    assert.deepEqual((await hf.getQueue('rated')).maxRate, { jobs: 10, period, burst: 1 });
+  }
+  assert.match(warn.mock.calls[0].arguments[0], /no option 'per', and takes it as 'period'/);
+  await hf.updateQueue('rated', { retryPolicy: { maxAttempts: 4, retries: 3 } });
 });
 
 test("BullMQ's (name, data) is refused, also if the data has fields like options", async () => {
