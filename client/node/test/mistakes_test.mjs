@@ -15,6 +15,7 @@ import {
   TypedJson,
   Worker,
 } from '../dist/modules/index.js';
+import { toRemainingMs, toTimeMs } from '../dist/modules/model/duration.js';
 import { collectWarnings, rejection } from './support/logged_warnings.mjs';
 
 const { Warnings } = createRequire(import.meta.url)('../dist/modules/model/warnings.js');
@@ -95,7 +96,8 @@ const CASES = [
       [async () => void (await pause(1))],
       [() => [1, 2].map((ms) => pause(ms))],
       [() => Promise.race([turn(), pause(50)])],
-      [() => void setTimeout(noop, 1).unref()],
+      [() => [1, 2].forEach((ms) => setTimeout(noop, ms).unref())],
+      [() => void setTimeout(noop, 1)], // As a metrics library does, to flush its buffer.
       [CHILD, { processes: true }],
     ],
   ],
@@ -155,6 +157,26 @@ test('progress after the end is work left running, unless the job has failed', a
     kept.progress(0.5);
     assert.deepEqual(logged(), end === noop ? ['q work_left_running'] : []);
   }
+});
+
+test('a time in place of a duration is logged, and a long duration is not', (t) => {
+  const warn = t.mock.method(console, 'warn', noop);
+  for (const span of ['3650d', 3650 * 86_400_000, Number.MAX_SAFE_INTEGER])
+    toRemainingMs(span, 'a');
+  assert.equal(warn.mock.callCount(), 0);
+  assert.equal(toRemainingMs(Date.now() + 1_000, 'duration'), 3650 * 86_400_000);
+  void new Retry({ delay: Date.now() + 1_000 });
+  const names = warn.mock.calls.map(
+    ({ arguments: [line] }) => /(\w+): .* ten years/.exec(line.slice(9))[1],
+  );
+  assert.deepEqual(names, ['duration', 'delay']);
+});
+
+// `job.timer` takes no text as a time.
+test('the error for an invalid Date does not advise text', () => {
+  assert.throws(() => toTimeMs(new Date(NaN), 'time'), {
+    message: 'time: an invalid Date is not a time',
+  });
 });
 
 test('a number that looks like seconds is rejected before anything is added', async () => {

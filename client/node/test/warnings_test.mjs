@@ -126,7 +126,7 @@ test("a handler's wait warns only if its job needs the same slots", async (t) =>
 
 test('work that a handler of many jobs leaves warns, but progress is no such work', async (t) => {
   const [hf, logged] = [connect(t), collectWarnings(t)];
-  Worker.jobs(hf, 'rows', (jobs) => jobs.forEach(() => pause(1)), { maxJobs: 1 });
+  Worker.jobs(hf, 'rows', (jobs) => [...jobs, 1].forEach(() => pause(1)), { maxJobs: 1 });
   new Worker(
     hf,
     'steps',

@@ -39,7 +39,7 @@ export function checkEnd(job: Job, verdict: Verdict): Verdict {
     job.logWarning('error_swallowed', `Job ${job.id} created a verdict that the worker never got.`);
   }
   if (job.durable === undefined && job.hasWorkLeft?.()) {
-    const what = 'started a timer, a connection, a process or file access, and did not await it';
+    const what = 'started timers, a connection, a process or file access, and did not await it';
     job.logWarning('work_left_running', `Job ${job.id} ${what}.`);
   }
   // Handlers return values by accident, which matters only if somebody can read them.

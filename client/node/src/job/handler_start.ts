@@ -9,7 +9,7 @@ import { nextTick } from '../model/real_time';
 /** Listing the resources takes time, so only a queue's first jobs pay for it. */
 const SAMPLES = 10;
 /** Not pipes or plain file writes, which loggers leave behind. */
-const WORK = /^(Timeout|FSReqPromise|ProcessWrap|TCPSocketWrap|GetAddrInfoReqWrap)$/;
+const WORK = /^(FSReqPromise|ProcessWrap|TCPSocketWrap|GetAddrInfoReqWrap)$/;
 
 type AnyHandler = (jobs: Job | Job[], context: unknown) => unknown;
 
@@ -21,17 +21,26 @@ let resumed: Job | undefined;
 
 const RESOLVED = Promise.resolve();
 
-function countWork(): number {
+function countWork(): { timers: number; others: number } {
   const runtime = process as { getActiveResourcesInfo?: () => string[] };
-  return runtime.getActiveResourcesInfo?.().filter((type) => WORK.test(type)).length ?? 0;
+  const types = runtime.getActiveResourcesInfo?.() ?? [];
+  return {
+    timers: types.filter((type) => type === 'Timeout').length,
+    others: types.filter((type) => WORK.test(type)).length,
+  };
 }
 
 /** Work cannot have ended if the handler ends without a turn of the event loop. */
 function sample(job: Job, start: () => unknown): unknown {
   const before = countWork();
+  const hasMore = (): boolean => {
+    const { timers, others } = countWork();
+    // Metrics and logs start one timer, to flush their buffer later.
+    return others > before.others || timers > before.timers + 1;
+  };
   const returned = start();
-  if (countWork() > before) {
-    job.hasWorkLeft = () => countWork() > before;
+  if (hasMore()) {
+    job.hasWorkLeft = hasMore;
     queueMicrotask(() => nextTick(() => (job.hasWorkLeft = undefined)));
   }
   return returned;

@@ -3,6 +3,7 @@
 import { types } from 'node:util';
 import type { Duration } from '../generated/google/protobuf/duration';
 import type { Timestamp } from '../generated/google/protobuf/timestamp';
+import { warnOnce } from './options';
 import { optional, show } from './values';
 
 /** Milliseconds, or a text such as `'250ms'`, `'5s'`, `'1h30m'` or `'7d'`. */
@@ -61,6 +62,13 @@ export function toDuration(ms: number): Duration {
  * @internal
  */
 export function toWaitMs(span: Span, name: string): number {
+  // As times, these numbers are the years 2001 to 2286. A larger one means "no limit".
+  if (typeof span === 'number' && span >= 1e12 && span < 1e13) {
+    warnOnce(
+      `${name}: the number looks like a time since 1970, but counts as a duration, so the wait ` +
+        'lasts ten years; subtract Date.now()',
+    );
+  }
   return Math.min(toMs(span, name), 3650 * 86_400_000);
 }
 
@@ -109,6 +117,7 @@ export function toTimeMs(time: Date | string, name: string): number {
   const isDay = text && new Date(text[1] ?? '').getUTCDate() === Number(text[2]);
   const ms = types.isDate(time) ? time.getTime() : isDay ? Date.parse(text[0]) : NaN;
   if (!Number.isNaN(ms)) return Math.max(0, ms);
+  if (types.isDate(time)) throw new TypeError(`${name}: an invalid Date is not a time`);
   throw new TypeError(
     `${name}: ${show(time)} is not a time; pass a Date, or text with an offset such as '2027-01-05T09:00Z'`,
   );

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Retry } from '../../dist/modules/index.js';
 
 export default function handle(job) {
-  if (job.data.leaves) void pause(1);
+  if (job.data.leaves) [1, 2].forEach((ms) => pause(ms));
   if (job.data.drops) void new Retry();
   job.followUp('copies', job.data);
 }
