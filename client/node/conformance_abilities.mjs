@@ -10,6 +10,7 @@ async function collect(items, field) {
 
 export function abilities(client, queue) {
   let reserved;
+  let pending;
   const tasks = {
     move: ({ target, state, group }) => client.moveJobs(queue, target, { state, group }),
     send_back: ({ state, group }) => client.sendBackJobs(queue, { state, group }),
@@ -44,6 +45,11 @@ export function abilities(client, queue) {
       return { id: reserved?.id, data: reserved?.data };
     },
     settle: ({ how }) => client[how](reserved),
+    async pend({ data }) {
+      pending = await client.enqueuePending(queue, data);
+      return { id: pending.id };
+    },
+    commit: async () => void (await pending.release()),
     async bulk(command) {
       const task = await client.waitForTask(await tasks[command.action](command));
       return { changed: task.changed };

@@ -5,6 +5,7 @@ filegroup(
     srcs = [
         "abilities.py",
         "ability_table.py",
+        "addresses.py",
         "call_warnings.py",
         "cluster.py",
         "conformance.py",
@@ -14,6 +15,7 @@ filegroup(
         "features.py",
         "handler_endings.py",
         "handler_endings.txt",
+        "hanging_name.py",
         "library.py",
         "outages.py",
         "pages.py",

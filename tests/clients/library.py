@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from tests.clients import (
     abilities,
+    addresses,
     call_warnings,
     conformance,
     direct,
@@ -20,9 +21,9 @@ from tests.clients import (
     values,
 )
 
-# The first two mostly wait, so the others run meanwhile.
-PARTS = ("outages", "conformance", "features", "abilities", "handler_endings", "endings", "direct",
-         "request_ids", "warnings", "service_stop")
+# The first three mostly wait, so they start first.
+PARTS = ("outages", "conformance", "addresses", "features", "abilities", "handler_endings",
+         "endings", "direct", "request_ids", "warnings", "service_stop")
 PARTS_AT_ONCE = 3
 
 
@@ -33,6 +34,7 @@ def _check_part(part: str, holdfast: str, language: str, command: Sequence[str],
             features.check(running)
             values.check(running)
 
+    move_s = addresses.MOVE_BY_KEEPALIVE_S if language == "cpp" else addresses.MOVE_S
     checks = {
         "features": check_features,
         "abilities": lambda: abilities.check(holdfast, language, command),
@@ -44,6 +46,7 @@ def _check_part(part: str, holdfast: str, language: str, command: Sequence[str],
         "warnings": lambda: call_warnings.check(holdfast, language, command),
         "service_stop": lambda: service_stop.check(holdfast, command),
         "outages": lambda: outages.check(holdfast, command),
+        "addresses": lambda: addresses.check(holdfast, command, move_s=move_s),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
     }
     begin = time.monotonic()

@@ -11,6 +11,7 @@ import http.client
 import os
 import time
 from collections.abc import Callable, Iterable, Sequence
+from typing import TypeVar
 
 from tests.clients import stage
 from tests.clients.faulty_proxy import FAULTS, FaultyProxy
@@ -24,6 +25,7 @@ SLOW_CALL_S, SLOW_LEASE_S = 4, 20
 SLOW_ENQUEUE_S = 6  # A new client gives one attempt about 5 s.
 SLOW_JOBS = 160  # five rounds of the role `serve`
 ADDRESSES = 5
+AnyScene = TypeVar("AnyScene", bound="Scene")
 
 
 class Skipped(Exception):
@@ -287,11 +289,11 @@ SCENARIOS = {scenario.__name__: scenario for scenario in (
     lost_hand_outs, slow_worker, slow_producer)}
 
 
-def passes(scene: Scene) -> bool:
+def passes(scene: AnyScene, scenario: Callable[[AnyScene], None]) -> bool:
     begin = time.monotonic()
     with scene:
         try:
-            SCENARIOS[scene.name](scene)
+            scenario(scene)
         except Skipped as reason:
             print(f"SKIPPED: {scene.name}: {reason}", flush=True)
             return True
@@ -307,7 +309,8 @@ def passes(scene: Scene) -> bool:
 def check(holdfast: str, command: Sequence[str], names: Iterable[str] = SCENARIOS) -> None:
     with (stage.running(holdfast, command, nodes=1) as running,
           concurrent.futures.ThreadPoolExecutor(len(SCENARIOS)) as pool):
-        runs = {name: pool.submit(passes, Scene(running, command, name)) for name in names}
+        runs = {name: pool.submit(passes, Scene(running, command, name), SCENARIOS[name])
+                for name in names}
     failed = [name for name, run in runs.items() if not run.result()]
     assert not failed, f"these scenarios failed: {failed}"
 

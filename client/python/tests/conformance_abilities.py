@@ -59,6 +59,13 @@ class Abilities:
     def settle(self, how: str) -> None:
         getattr(self._hf, how)(self._job)
 
+    def pend(self, data: Any) -> Answer:
+        self._pending = self._hf.enqueue_pending(self._queue, data)
+        return {"id": self._pending.id}
+
+    def commit(self) -> None:
+        self._pending.release()
+
     def bulk(self, action: str, **options: Any) -> Answer:
         start: Any = {
             "move": self._hf.move_jobs,

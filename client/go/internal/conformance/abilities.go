@@ -17,6 +17,9 @@ import (
 // reserved is the job from the last "reserve".
 var reserved *holdfast.ReservedJob
 
+// pending is the job from the last "pend".
+var pending *holdfast.PendingJob
+
 // showAbility executes the commands for the table of abilities.
 func (c command) showAbility(
 	ctx context.Context, hf *holdfast.Client, queue string,
@@ -60,6 +63,11 @@ func (c command) showAbility(
 		return reserve(ctx, hf, queue)
 	case "settle":
 		return fields{}, c.settle(ctx)
+	case "pend":
+		return pend(ctx, hf, queue, c.Data)
+	case "commit":
+		result, _ := pending.Release(ctx)
+		return fields{}, result.Err
 	case "bulk":
 		ended, err := c.startTask(ctx, hf, queue)
 		if err == nil {
@@ -109,6 +117,13 @@ func reserve(ctx context.Context, hf *holdfast.Client, queue string) (fields, er
 	}
 	reserved = jobs[0]
 	return describe(&reserved.JobInfo, nil)
+}
+
+func pend(ctx context.Context, hf *holdfast.Client, queue string, data task) (_ fields, err error) {
+	if pending, err = hf.EnqueuePending(ctx, queue, data); err != nil {
+		return nil, err
+	}
+	return fields{"id": pending.ID}, nil
 }
 
 func (c command) settle(ctx context.Context) error {

@@ -11,6 +11,7 @@ final class ConformanceAbilities {
   private final Client hf;
   private final TypedQueue<JsonNode> queue;
   private ReservedJob<JsonNode> reserved;
+  private PendingJob pending;
 
   ConformanceAbilities(Client hf, String name) {
     this.hf = hf;
@@ -28,6 +29,10 @@ final class ConformanceAbilities {
       case "reserve" -> {
         reserved = queue.reserve(Duration.ofSeconds(5)).orElseThrow();
         yield Map.of("id", reserved.id(), "data", reserved.data());
+      }
+      case "pend" -> {
+        pending = hf.enqueuePending(queue.name(), command.get("data"));
+        yield Map.of("id", pending.id());
       }
       case "bulk" ->
           Map.of("changed", hf.waitForTask(start(command), Duration.ofMinutes(5)).changed());
@@ -51,6 +56,7 @@ final class ConformanceAbilities {
       case "push" ->
           queue.updatePush(push -> push.subscribers(Subscription.url(command.get("url").asText())));
       case "unpush" -> queue.deletePush();
+      case "commit" -> pending.release();
       case "touch" -> reserved.touch();
       case "release" -> reserved.release();
       case "bury" -> reserved.bury("by the driver");
