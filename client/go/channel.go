@@ -1,8 +1,8 @@
 package holdfast
 
 import (
+	"context"
 	"fmt"
-	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -24,18 +25,69 @@ type channel struct {
 	*grpc.ClientConn
 	node     *node
 	resolver *manual.Resolver
+	watch    *addressWatch // Nil if the host is an IP address.
 
 	foreignSince atomic.Pointer[time.Time] // Nil unless the latest status was foreign.
 	loggedAt     atomic.Pointer[time.Time]
 }
 
-func newChannel(n *node, options []grpc.DialOption) (c *channel, err error) {
+func newChannel(n *node) (c *channel, err error) {
 	c = &channel{node: n, resolver: manual.NewBuilderWithScheme("passthrough")}
 	c.resolver.InitialState(c.newTarget())
-	c.ClientConn, err = grpc.NewClient("passthrough:///"+url.PathEscape(n.address),
-		append(options, grpc.WithResolvers(c.resolver))...)
+	options := append(n.dialOptions(), grpc.WithResolvers(c.resolver))
+	if c.watch = newAddressWatch(c); c.watch != nil {
+		options = append(options, grpc.WithContextDialer(n.connect))
+	}
+	c.ClientConn, err = grpc.NewClient(n.target(), options...)
 	return c, err
 }
+
+// Invoke fails when the channel leaves a hung address, if the call can be repeated. A large request
+// goes on, because it may have delayed the probe itself.
+func (c *channel) Invoke(
+	ctx context.Context, method string, request, response any, options ...grpc.CallOption,
+) error {
+	if c.watch == nil {
+		return c.ClientConn.Invoke(ctx, method, request, response, options...)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	message, _ := request.(proto.Message)
+	mayFail := (&call{method: method, request: message}).repeatable() &&
+		proto.Size(message) <= overlapBytesMax
+	defer c.watch.follow(func() {
+		if mayFail {
+			cancel(errSilent)
+		}
+	})()
+	err := c.ClientConn.Invoke(ctx, method, request, response, options...)
+	if err == nil {
+		c.watch.heard.Store(true)
+	} else if context.Cause(ctx) == errSilent {
+		return errSilent
+	}
+	return err
+}
+
+// NewStream gets past a hung address while it waits for a connection.
+func (c *channel) NewStream(
+	ctx context.Context, kind *grpc.StreamDesc, method string, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	if c.watch != nil {
+		defer c.watch.follow(func() {})()
+	}
+	return c.ClientConn.NewStream(ctx, kind, method, options...)
+}
+
+func (c *channel) Close() error {
+	if c.watch != nil {
+		c.watch.close()
+	}
+	return c.ClientConn.Close()
+}
+
+// reconnect sends later calls over a new connection.
+func (c *channel) reconnect() { c.resolver.UpdateState(c.newTarget()) }
 
 // newTarget differs from all earlier targets. So gRPC opens a connection for it, and closes the old
 // one when its calls have ended. Each new connection resolves the name again.
@@ -63,7 +115,7 @@ func (c *channel) countForeign(now time.Time) {
 	if since := c.foreignSince.Load(); since == nil {
 		c.foreignSince.CompareAndSwap(nil, &now)
 	} else if now.Sub(*since) > foreignForMax && c.foreignSince.CompareAndSwap(since, nil) {
-		c.resolver.UpdateState(c.newTarget())
+		c.reconnect()
 	}
 }
 

@@ -92,7 +92,7 @@ func openEnqueueStream(ctx context.Context, n *node) (_ *duplex.Stream, err erro
 	defer cancel()
 	target := duplex.Target{
 		Address: n.address, TLS: n.settings.tls, Metadata: map[string]string{},
-		Method: pb.Holdfast_EnqueueStream_FullMethodName, Lifetime: streamDeadline,
+		Method: pb.Holdfast_EnqueueStream_FullMethodName, Lifetime: streamDeadline, Dial: n.connect,
 	}
 	if n.settings.token != nil {
 		if target.Metadata, err = n.settings.token.GetRequestMetadata(ctx); err != nil {

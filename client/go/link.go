@@ -44,6 +44,9 @@ func openLink(f *feed, n *node) (*link, error) {
 		ctx = w.client.askToReject(ctx)
 	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
+	if watch := n.conn.watch; watch != nil {
+		context.AfterFunc(l.ctx, watch.follow(l.leaveHungAddress))
+	}
 	begin, slowness := time.Now(), &f.cluster.slowness
 	opening, cancel := context.WithTimeout(w.taking, l.patience())
 	defer cancel()
@@ -75,6 +78,13 @@ func openLink(f *feed, n *node) (*link, error) {
 		}
 	}()
 	return l, nil
+}
+
+// leaveHungAddress keeps a stream whose end would release jobs. That one ends by keepalive.
+func (l *link) leaveHungAddress() {
+	if !l.w.options.ReleaseOnDisconnect || l.messages.Load() == 0 {
+		l.cancel(errSilent)
+	}
 }
 
 // read returns the error of the stream.

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,8 @@ type node struct {
 	level    atomic.Int32 // The feature level that checkVersion has found the node to know.
 	closing  atomic.Bool  // The client will soon close this hinted node.
 
+	preferred atomic.Pointer[string] // The IP:PORT that an addressWatch has found, or nil.
+
 	mu        sync.Mutex
 	pollConns []*pollConn
 	closed    bool
@@ -50,11 +53,13 @@ type pollConn struct {
 
 func newNode(address string, s *settings) (n *node, err error) {
 	n = &node{address: address, settings: s}
-	n.conn, err = n.dial()
+	n.conn, err = newChannel(n)
 	return n, err
 }
 
-func (n *node) dial() (*channel, error) {
+func (n *node) target() string { return "passthrough:///" + url.PathEscape(n.address) }
+
+func (n *node) dialOptions() []grpc.DialOption {
 	security := insecure.NewCredentials()
 	if n.settings.tls != nil {
 		security = credentials.NewTLS(n.settings.tls)
@@ -76,7 +81,7 @@ func (n *node) dial() (*channel, error) {
 	if n.settings.token != nil {
 		options = append(options, grpc.WithPerRPCCredentials(n.settings.token))
 	}
-	return newChannel(n, options)
+	return options
 }
 
 // enterPollConn counts one more poll on a connection that has room. It returns nil if none has.
@@ -89,7 +94,7 @@ func (n *node) enterPollConn() *pollConn {
 		if n.closed || len(n.pollConns) == pollConnsMax {
 			return nil
 		}
-		conn, err := n.dial()
+		conn, err := newChannel(n)
 		if err != nil {
 			return nil
 		}

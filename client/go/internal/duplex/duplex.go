@@ -41,6 +41,9 @@ type Target struct {
 	Method   string
 	Metadata map[string]string
 	Lifetime time.Duration // The stream's deadline at the server.
+
+	// Dial must return a *net.TCPConn. Nil: the default dialer.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Stream is for one goroutine at a time, except for Abort. After an error, only Abort is valid.
@@ -83,8 +86,12 @@ func Open(ctx context.Context, target Target) (*Stream, error) {
 	return s, nil
 }
 
-func (t Target) dial(ctx context.Context) (net.Conn, error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", t.Address)
+func (t Target) dial(ctx context.Context) (conn net.Conn, err error) {
+	if t.Dial != nil {
+		conn, err = t.Dial(ctx, t.Address)
+	} else {
+		conn, err = (&net.Dialer{}).DialContext(ctx, "tcp", t.Address)
+	}
 	if err != nil {
 		return nil, err
 	}
