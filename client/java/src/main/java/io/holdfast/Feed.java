@@ -156,6 +156,7 @@ final class Feed {
       links.add(current);
       Metadata headers = Node.askingFor(routeKey);
       // A later change of the queue must not end a running worker at its next reconnection.
+      current.node.watch(0).follow(current.onMove);
       current.call.start(current, subscribedOnce ? headers : warnings.withRejections(headers));
       current.call.request(1);
       // Credits follow the answer, so a node that is given up before then holds no jobs for us.
@@ -324,6 +325,13 @@ final class Feed {
     }
   }
 
+  /** Keeps a stream whose end would release jobs. That one ends by keepalive. */
+  private void leaveHungAddress(Link link) {
+    if (link == current && !(endReleasesJobs && link.answered)) {
+      giveUp(link, link.node.hungAddress());
+    }
+  }
+
   private void giveUp(Link link, HoldfastException error) {
     link.silent = true;
     leave(link, error);
@@ -335,6 +343,7 @@ final class Feed {
     final Node node;
     final ClientCall<WorkRequest, WorkResponse> call;
     final Deadline openedAt = Deadline.after(Duration.ZERO);
+    final Runnable onMove = () -> loop.execute(() -> leaveHungAddress(this));
     final ReceivedLeases received = new ReceivedLeases();
     ByteString key = ByteString.EMPTY; // Empty: the stream cannot be reported.
     WorkerHealth health = WorkerHealth.getDefaultInstance();
@@ -386,6 +395,7 @@ final class Feed {
 
     @Override
     public void onClose(Status status, Metadata trailers) {
+      node.watch(0).forget(onMove, false);
       loop.execute(() -> onEnd(this, node.failure(status, trailers)));
     }
   }

@@ -6,10 +6,7 @@ import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.Context;
-import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
-import io.grpc.ManagedChannel;
-import io.grpc.ManagedChannelBuilder;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -55,7 +52,7 @@ final class Node {
   private final ChannelCredentials tls;
   private final String serverName;
   private final CallOptions options;
-  private final Map<Integer, ManagedChannel> connections = new HashMap<>();
+  private final Map<Integer, Connection> connections = new HashMap<>();
   private boolean closed;
   private int foreignStatuses; // Since the connections were last replaced.
   private Deadline replaceAt = Deadline.after(Duration.ZERO);
@@ -91,7 +88,7 @@ final class Node {
     // If the caller serves a gRPC request, its cancellation must not hit calls that others share.
     Context callers = Context.ROOT.attach();
     try {
-      return channel(connection).newCall(
+      return connection(connection).channel().newCall(
           method,
           timeout == null ? base : base.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
     } catch (LinkageError | ServiceConfigurationError clash) {
@@ -125,6 +122,11 @@ final class Node {
     return new Unary<>(method, request, connection, timeout, headers, replies).send();
   }
 
+  /** Requires a call on that connection, from {@link #open}. */
+  AddressWatch watch(int connection) {
+    return connection(connection).watch;
+  }
+
   /** Asks whether the node is there, and who leads the queue. */
   CompletableFuture<Reply<NodeInfo>> probe(String queue, Duration timeout) {
     var request = GetNodeInfoRequest.getDefaultInstance();
@@ -140,14 +142,20 @@ final class Node {
     return error;
   }
 
+  /** The error of a call that was open when its connection moved. */
+  HoldfastException hungAddress() {
+    var status = Status.UNAVAILABLE.withDescription("the address in use does not respond");
+    return failure(status, new Metadata());
+  }
+
   /** Without this, gRPC waits up to two minutes before it tries a node again. */
   synchronized void reconnect() {
-    connections.values().forEach(ManagedChannel::resetConnectBackoff);
+    connections.values().forEach(one -> one.channel().resetConnectBackoff());
   }
 
   synchronized void close() {
     closed = true;
-    connections.values().forEach(ManagedChannel::shutdownNow);
+    connections.values().forEach(Connection::close);
   }
 
   /** A new connection may reach a proxy with a route. Open calls go on over the old one. */
@@ -155,31 +163,17 @@ final class Node {
     if (++foreignStatuses >= FOREIGN_STATUSES_MAX && replaceAt.passed()) {
       foreignStatuses = 0;
       replaceAt = Deadline.after(REPLACE_INTERVAL);
-      connections.values().forEach(ManagedChannel::enterIdle);
+      connections.values().forEach(one -> one.channel().enterIdle());
     }
   }
 
-  private synchronized ManagedChannel channel(int connection) {
-    ManagedChannel channel = connections.computeIfAbsent(connection, unused -> connect());
-    return closed ? channel.shutdownNow() : channel;
-  }
-
-  private ManagedChannel connect() {
-    String escaped = address.replace("%", "%25").replace("[", "%5B").replace("]", "%5D");
-    ManagedChannelBuilder<?> builder = Grpc.newChannelBuilder("dns:///" + escaped, tls);
-    if (serverName != null) {
-      builder.overrideAuthority(serverName);
+  private synchronized Connection connection(int number) {
+    Connection connection = connections.computeIfAbsent(
+        number, unused -> new Connection(address, tls, serverName, options));
+    if (closed) {
+      connection.close();
     }
-    return builder
-        .executor(Futures.CALLBACKS)
-        .disableRetry()
-        .disableServiceConfigLookUp()
-        .proxyDetector(target -> null)
-        .keepAliveTime(10, TimeUnit.SECONDS)
-        .keepAliveTimeout(4, TimeUnit.SECONDS)
-        .idleTimeout(1, TimeUnit.MINUTES)
-        .maxInboundMessageSize(128 << 20)
-        .build();
+    return connection;
   }
 
   /** One attempt. It repeats a harmless request only to confirm that the node lacks the method. */
@@ -191,6 +185,10 @@ final class Node {
     private final Deadline deadline;
     private final Metadata requestHeaders;
     private final Executor replies;
+    private final Runnable onMove = this::leaveHungAddress;
+    private volatile ClientCall<Q, R> sent;
+    private volatile AddressWatch watch;
+    private volatile boolean left;
     private boolean nodeIsHoldfast;
     private Metadata headers;
     private R message;
@@ -210,21 +208,39 @@ final class Node {
         var call = open(method, connection, deadline.left(), options.withExecutor(replies));
         var copy = new Metadata(); // gRPC adds the token to it.
         copy.merge(requestHeaders);
+        watch = watch(connection);
+        watch.follow(onMove);
         call.start(this, copy);
         call.request(2);
         call.sendMessage(request);
         call.halfClose();
+        sent = call;
         reply.whenComplete((done, thrown) -> {
           if (thrown instanceof CancellationException) {
             call.cancel("the response is no longer needed", null);
           }
         });
       } catch (RuntimeException error) {
-        reply.completeExceptionally(error);
+        failToSend(error);
       } catch (LinkageError clash) {
-        reply.completeExceptionally(HoldfastException.clash(clash));
+        failToSend(HoldfastException.clash(clash));
       }
       return reply;
+    }
+
+    private void failToSend(RuntimeException error) {
+      if (watch != null) {
+        watch.forget(onMove, false);
+      }
+      reply.completeExceptionally(error);
+    }
+
+    /** A large request goes on, because it may have delayed the probe itself. */
+    private void leaveHungAddress() {
+      if (sent != null && Requests.isRepeatable(method, request) && Requests.isSmall(request)) {
+        left = true;
+        sent.cancel("the address does not respond", null);
+      }
     }
 
     @Override
@@ -239,6 +255,7 @@ final class Node {
 
     @Override
     public void onClose(Status status, Metadata trailers) {
+      watch.forget(onMove, status.isOk());
       if (status.isOk() && message != null) {
         reply.complete(new Reply<>(message, headers));
       } else if (!reply.isCancelled()) {
@@ -248,7 +265,9 @@ final class Node {
     }
 
     private void onError(Status status, Metadata trailers) {
-      if (!Statuses.mayMeanUnknownMethod(status) || OldServers.allHave(method)) {
+      if (left && status.getCode() == Status.Code.CANCELLED) {
+        reply.completeExceptionally(hungAddress());
+      } else if (!Statuses.mayMeanUnknownMethod(status) || OldServers.allHave(method)) {
         reply.completeExceptionally(failure(status, trailers));
       } else if (nodeIsHoldfast) {
         reply.completeExceptionally(Statuses.unknownMethod("This node has no such method."));

@@ -94,7 +94,11 @@ final class Requests {
         && request.hasField(field(request, "request_id"))
         && !(request instanceof SettlePendingRequest settle
             && settle.getAction() == PendingAction.PENDING_ACTION_RENEW)
-        && request.getSerializedSize() <= OVERLAPPING_BYTES_MAX;
+        && isSmall(request);
+  }
+
+  static boolean isSmall(Message request) {
+    return request.getSerializedSize() <= OVERLAPPING_BYTES_MAX;
   }
 
   /** Returns how long the server may hold its answer back on purpose. */
