@@ -322,6 +322,7 @@ class Calls:
     def _exchange(
         self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None
     ) -> Any:
+        watched = node.watch.begin(method, request)
         try:
             with using_grpc():
                 answer = self._send(node, method, request, timeout, copy)
@@ -340,6 +341,8 @@ class Calls:
             if self._closed.is_set():
                 raise closed() from None
             return Unavailable("the channel was closed", code="CANCELLED", retryable=True)
+        finally:
+            node.watch.end(watched)
         if answer is None:
             node.failed(failure := foreign(node.endpoint, "no message"))
             return failure

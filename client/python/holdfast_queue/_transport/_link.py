@@ -43,6 +43,7 @@ class Link:
 
     def __init__(self, node: Node, latency: Latency, metadata: tuple[tuple[str, str], ...]) -> None:
         self.node = node
+        self._moves = node.moves
         self.follows = False  # It stops pushing, in order to move to the leader or to gRPC.
         self._latency = latency
         self._metadata = metadata
@@ -71,6 +72,11 @@ class Link:
     def hint(self) -> Hint | None:
         """As of the subscription. Only for a link that has had a response."""
         return read_hint(self._call.initial_metadata())
+
+    @property
+    def is_left_behind(self) -> bool:
+        """The node's calls have moved on from a hung address since this stream began."""
+        return self.node.moves != self._moves
 
     @property
     def has_socket(self) -> bool:

@@ -82,18 +82,24 @@ class LinkWatch:
 
     def _must_leave(self, link: Link, is_late: bool) -> bool:
         heard_at = link.heard_at
-        if not is_late and self._is_stalled(link):
+        if self._is_left_behind(link) or (not is_late and self._is_stalled(link)):
             return True
         if not is_late and self._quiet_left(link) > 0:
+            return False
+        if not (self._nodes.can_leave(link.node) or link.node.watch.name_has_several()):
             return False
         if self._keeps_leases and not is_late:
             patience = _SILENT_S
         else:
             patience = max(_PROBE_AFTER_LATE_S if is_late else _PATIENT_S, self._nodes.reads.ample)
         try:
-            return self._is_silent(link.node, patience) and link.heard_at == heard_at
+            is_silent = self._is_silent(link.node, patience) and link.heard_at == heard_at
+            return is_silent or self._is_left_behind(link)
         except (HoldfastError, ValueError):  # There is no token, or a channel was closed.
             return False
+
+    def _is_left_behind(self, link: Link) -> bool:
+        return link.is_left_behind and (self._keeps_leases or not link.answered)
 
     def _is_stalled(self, link: Link) -> bool:
         """A node with a hung disk, or without its peers, still responds to probes."""
@@ -115,6 +121,8 @@ class LinkWatch:
                 began = time.monotonic()
                 if self._responds(other):
                     return not ended.wait(2 * (time.monotonic() - began))
+            if not ended.is_set():
+                node.watch.check()
             return False
         finally:
             probe.cancel()

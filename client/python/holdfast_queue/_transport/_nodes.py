@@ -13,6 +13,7 @@ from typing import Any, Callable
 from .._model._errors import HoldfastError, closed
 from .._model._forks import jitter
 from .._model._protocol import Method
+from ._address_watch import AddressWatch
 from ._channel import ChannelOptions, open_channel
 from ._grpc_use import note_channel
 from ._latency import Latency
@@ -35,6 +36,8 @@ class Node:
         self.probed_at = 0.0  # when it last responded to the probe of a quiet Work stream
         self.shortcut = Shortcut(endpoint, options)
         self.options = options
+        self.watch = AddressWatch(self)
+        self.moves = 0  # from an address that hangs to another
         self._lock = threading.Lock()
         self._channel: Any = None
         self._calls: dict[str, Any] = {}
@@ -107,6 +110,15 @@ class Node:
                 return
             self._failures, self._foreign_since = 0, None
             channel, self._channel, self._calls = self._channel, None, {}
+        self.shortcut.disconnect()
+        self._close_if_unused(channel)
+
+    def adopt(self, channel: Any) -> None:
+        """Replaces a hung channel. Its calls fail as soon as it has no stream."""
+        with self._lock:
+            if not self.is_closed:
+                channel, self._channel, self._calls = self._channel, channel, {}
+                self.moves += 1
         self.shortcut.disconnect()
         self._close_if_unused(channel)
 

@@ -115,7 +115,7 @@ class Feed:
 
     def start(self) -> None:
         self._start_link()
-        if len(self._nodes) > 1:
+        if len(self._nodes) > 1 or self._nodes.current.watch.is_name:
             self._watch.start()
 
     def _start_link(self) -> None:
@@ -281,7 +281,7 @@ class Feed:
             if self._link is not link or self._stopping.is_set():
                 return False
             if not link.follows:
-                if not self._nodes.can_leave(link.node):
+                if not (self._nodes.can_leave(link.node) or link.is_left_behind):
                     return False
                 self._nodes.move_from(link.node)
             self._link = None
@@ -300,7 +300,7 @@ class Feed:
         threading.Thread(
             target=self._follow, args=(routes,), name="holdfast-follow", daemon=True
         ).start()
-        if len(self._nodes) == 1:
+        if len(self._nodes) == 1 and not self._nodes.current.watch.is_name:
             self._watch.start()
 
     def _follow(self, routes: Routes) -> None:
