@@ -205,6 +205,7 @@ class Ending:
     def _suspension(self) -> Any:
         run, history, restarts = self._run, self._history, self.restart is not None
         if restarts and not run.blocked and not history.open:
+            history.is_exact = False  # The restart replaces its rows, so no cache should copy them.
             return messages.CompleteRequest(mode=COMPLETE_SUSPEND, steps=self._restart_rows())
         return self._journal.suspension(for_all=self.for_all, cancels_strays=restarts)
 
