@@ -37,9 +37,10 @@ WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
              "memory", "children", "forks", "replay", "waits", "patterns", "frameworks",
-             "pending", "typed", "web", "work_stream", "edits", "reports", "overlap", "paths")
+             "pending", "typed", "web", "work_stream", "edits", "reports", "overlap", "paths",
+             "frozen_time")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk", "django", "pydantic",
-                 "sentry-sdk", "fastapi", "uvicorn")
+                 "sentry-sdk", "fastapi", "uvicorn", "freezegun", "time-machine")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
 TEST_TIMEOUT_S = 600

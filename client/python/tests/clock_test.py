@@ -188,9 +188,10 @@ class DrainTest(ClockCase):
         wait_until(lambda: cancelled)
         self.assertEqual(cancelled, [True])
 
-    def test_a_process_clock_in_the_past_is_rejected(self) -> None:
+    def test_a_process_clock_in_the_past_does_no_harm(self) -> None:
         with mock.patch("time.time", return_value=1.5e9):
-            self.assertRaisesRegex(RuntimeError, "ignore=", self.drain, self.worker(fail))
+            self.hf.enqueue("q", 0)
+            self.assertEqual(self.drain(self.worker(lambda job: None)), DrainResult(done=1))
 
     def test_the_clusters_max_attempts_outranks_a_worker_without_a_limit(self) -> None:
         self.hf.enqueue("q", 0)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import time
 from collections.abc import Iterable, Mapping
 from typing import Any, TypedDict
 
 from .._job._job_filters import to_filter
+from .._model import _real_time as time
 from .._model import _steps
 from .._model._checks import UINT64_MAX, Group, flag, known, one_of, several, text, whole
 from .._model._durations import Duration, describe, seconds

@@ -10,7 +10,6 @@ import atexit
 import functools
 import logging
 import threading
-import time
 import weakref
 from collections.abc import Iterable, Iterator, Mapping
 from concurrent.futures import Future
@@ -28,6 +27,7 @@ from .._job._progress import Pacer, Progress, Reported, touch_with_progress
 from .._job._step_rows import StepInfo
 from .._job._tracing import trace_attributes
 from .._model import _checks, _specs, _steps
+from .._model import _real_time as time
 from .._model._checks import (
     Group,
     optional_text,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import time
 from collections.abc import Iterable
 from typing import Any, Callable, Literal
 
@@ -13,6 +12,7 @@ from .._job._identity import identity
 from .._job._job import Job, from_message
 from .._job._progress import Reported
 from .._job._results import encode_result, warn_if_lost
+from .._model import _real_time as time
 from .._model._checks import UINT64_MAX, flag, one_of, several, text, whole
 from .._model._durations import Duration, seconds, span
 from .._model._errors import HoldfastError, from_status

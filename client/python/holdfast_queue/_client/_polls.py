@@ -10,10 +10,10 @@ import asyncio
 import contextlib
 import functools
 import threading
-import time
 from collections.abc import Iterator
 from typing import Any, Callable
 
+from .._model import _real_time as time
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, Unavailable, closed, too_old
 from .._model._forks import jitter

@@ -7,10 +7,10 @@ import contextlib
 import contextvars
 import logging
 import threading
-import time
 from collections.abc import Collection, Coroutine
 from typing import Any, Callable, Optional
 
+from .._model import _real_time as time
 from .._model._events import Event
 from ._handler_watch import unwatch_tasks, watch_tasks
 
@@ -37,6 +37,8 @@ class Loop:
         """
         self.is_own = loop is None
         self._loop = loop or asyncio.new_event_loop()
+        if self.is_own and isinstance(self._loop, asyncio.BaseEventLoop):
+            vars(self._loop)["time"] = time.monotonic  # A frozen clock would stop its timers.
         self._tell = tell
         self._watches_tasks = watches_tasks
         self._closing = False

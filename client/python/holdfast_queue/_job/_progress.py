@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import threading
-import time
 from collections import deque
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, Generic, NamedTuple, TypeVar
 
+from .._model import _real_time as time
 from .._model._checks import wrong_type
 from .._model._durations import time_of, to_proto
 from .._model._errors import HoldfastError, from_status

@@ -17,10 +17,10 @@ import contextvars
 import heapq
 import itertools
 import threading
-import time
 from collections.abc import Generator
 from typing import Any, Callable
 
+from .._model import _real_time as time
 from .._model._steps import Alarm
 from ._handler_watch import current_watch, watch_in
 from ._journal import Journal

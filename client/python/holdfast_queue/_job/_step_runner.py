@@ -7,11 +7,11 @@ import contextlib
 import functools
 import inspect
 import json
-import time
 import types
 from collections.abc import Awaitable, Generator, Iterator
 from typing import Any, Callable, NoReturn
 
+from .._model import _real_time as time
 from .._model._limits import DELAY_MAX_S
 from .._model._protocol import messages
 from .._model._steps import Step, Steps

@@ -99,8 +99,10 @@ def _scalar(value: Any, kind: Any, path: str) -> Any:
             return known[0] if known else kind(value)
         if kind in (float, Decimal) and type(value) in (int, float):
             return kind(str(value))
-        if kind in _FROM_TEXT and isinstance(value, str):
-            return _FROM_TEXT[kind](value)
+        # freezegun replaces date and datetime with subclasses, which accept the real ones.
+        read = next((_FROM_TEXT[one] for one in kind.__mro__ if one in _FROM_TEXT), None)
+        if read and isinstance(value, str) and isinstance(result := read(value), kind):
+            return result
         if kind is not bool and issubclass(kind, type(value)):
             return kind(value)
     except (ValueError, TypeError, ArithmeticError):

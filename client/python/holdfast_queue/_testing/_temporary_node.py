@@ -12,18 +12,18 @@ import shutil
 import subprocess
 import tempfile
 import threading
-import time
 from collections.abc import Iterable
 from datetime import datetime, timezone
 from typing import Any, Callable
 
 from .._client._client import Client
+from .._model import _real_time as time
 from .._model._checks import flag, several, whole, wrong_type
 from .._model._durations import Duration, seconds
 from .._model._job_rules import check_queue
 from .._model._released_names import keep_released_name
 from .._worker._worker import Worker
-from ._test_clock import DrainResult, NodeClock, check_real_time
+from ._test_clock import DrainResult, NodeClock
 
 _ADDRESS = re.compile(r"serves gRPC on (\S+:\d+): ")
 _DEFAULTS = {"--listen": "127.0.0.1:0", "--listen-beanstalk": "none", "--listen-http": "none"}
@@ -156,7 +156,6 @@ class TemporaryNode:
         failures = whole(max_failures, "max_failures")
         for queue in worker.handlers.queues:
             check_queue(queue)
-        check_real_time()
         if worker._engines is None:
             worker = copy.copy(worker)
             worker._start(loop)

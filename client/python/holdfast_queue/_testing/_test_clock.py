@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import os
-import tempfile
 import threading
-import time
 from dataclasses import dataclass
 from typing import IO
 
+from .._model import _real_time as time
 from .._model._durations import describe
 from .._model._released_names import keep_released_name
 from .._worker._worker import Worker
@@ -36,16 +34,6 @@ class DrainError(RuntimeError):
     def __init__(self, why: str, result: DrainResult) -> None:
         super().__init__(f"the queues did not drain: {why}; {result}")
         self.result = result
-
-
-def check_real_time() -> None:
-    """gRPC computes deadlines from time.time(), so in the past each call fails."""
-    with tempfile.TemporaryFile() as fresh:
-        if time.time() < os.fstat(fresh.fileno()).st_mtime - 60:
-            raise RuntimeError(
-                "drain needs the real time, but time.time() is in the past: give freeze_time "
-                'ignore=["holdfast_queue", "grpc"]. The node has its own clock: use node.advance()'
-            )
 
 
 class NodeClock:

@@ -6,11 +6,11 @@ Each call has a request id, so a repeat answers what the first attempt did.
 from __future__ import annotations
 
 import threading
-import time
 from typing import Any, Callable
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, QueueFull, TooLarge, Unavailable, closed, lacks_room
 from .._model._forks import jitter

@@ -15,9 +15,9 @@ import os
 import socket
 import ssl
 import threading
-import time
 from typing import TYPE_CHECKING, Any, Callable
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._protocol import METHODS
 from ._channel import ChannelOptions

@@ -10,13 +10,13 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import threading
-import time
 import weakref
 from collections.abc import Iterator
 from typing import Any, Callable, Protocol
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._forks import after_fork, notice_fork
 
 _CALLS_END_S = 0.2

@@ -8,12 +8,12 @@ from __future__ import annotations
 import logging
 import select
 import threading
-import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Callable
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, Unavailable
 from .._model._protocol import DISCONNECT_EXPIRE, METHODS, messages
 from ._grpc_use import using_grpc

@@ -7,9 +7,9 @@ with the same request id.
 from __future__ import annotations
 
 import queue
-import time
 from typing import Any, Callable
 
+from .._model import _real_time as time
 from .._model._errors import from_status
 from .._model._protocol import messages
 from ._link import Link

@@ -7,11 +7,11 @@ probe and it does not. A stream whose end would release its running jobs has mor
 from __future__ import annotations
 
 import threading
-import time
 from typing import Callable
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._forks import jitter
 from .._model._protocol import METHODS

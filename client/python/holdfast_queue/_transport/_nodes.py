@@ -7,9 +7,9 @@ next. The order is drawn at random, which spreads the clients over the nodes.
 from __future__ import annotations
 
 import threading
-import time
 from typing import Any, Callable
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, closed
 from .._model._forks import jitter
 from .._model._protocol import Method
@@ -19,6 +19,7 @@ from ._grpc_use import note_channel
 from ._latency import Latency
 from ._routes import Routes
 from ._shortcut import Shortcut
+from ._unary import Unary
 
 # A name may lead elsewhere by now, so the channel is made anew.
 _FAILURES_MAX = 20
@@ -74,11 +75,12 @@ class Node:
             call = self._calls.get(method.path)
             if call is None:
                 kind = self._channel.stream_stream if stream else self._channel.unary_unary
-                call = self._calls[method.path] = kind(
+                call = kind(
                     method.path,
                     request_serializer=method.request.SerializeToString,
                     response_deserializer=method.response.FromString,
                 )
+                call = self._calls[method.path] = call if stream else Unary(call)
             return call
 
     @property

@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import queue
 import threading
-import time
 from collections import deque
 from typing import Any, Callable
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, QueueFull, Unavailable
 from ._nodes import Node
 

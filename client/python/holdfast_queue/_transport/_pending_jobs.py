@@ -5,10 +5,10 @@ from __future__ import annotations
 import collections
 import logging
 import threading
-import time
 import weakref
 from typing import NamedTuple
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, from_status
 from .._model._protocol import messages
 from .._model._specs import EnqueueResult
@@ -97,9 +97,10 @@ class PendingJobs:
     def flush(self, timeout: float) -> None:
         """Waits until the cluster has confirmed all releases and cancellations."""
         with self._changed:
-            self._changed.wait_for(
+            time.wait_for(
+                self._changed,
                 lambda: not (self._is_running and any(self._decided.values())),
-                min(timeout, threading.TIMEOUT_MAX),
+                timeout,
             )
 
     def _has_work(self) -> bool:
@@ -120,7 +121,7 @@ class PendingJobs:
         renewed = time.monotonic()
         while True:
             with self._changed:
-                if self._changed.wait_for(lambda: not self._has_work(), _RETRY_S):
+                if time.wait_for(self._changed, lambda: not self._has_work(), _RETRY_S):
                     self._is_running = False
                     self._changed.notify_all()
                     return

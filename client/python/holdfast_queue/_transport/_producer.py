@@ -15,11 +15,11 @@ from __future__ import annotations
 import asyncio
 import functools
 import threading
-import time
 from collections import deque
 from dataclasses import dataclass
 from typing import Any, Callable
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, Unavailable, closed
 from .._model._forks import is_uwsgi_master
 from .._model._limits import ITEMS_MAX
@@ -199,7 +199,7 @@ class Producer:
             self._take_over()
             self._flushing += 1
             try:
-                return self._changed.wait_for(is_answered, timeout)
+                return time.wait_for(self._changed, is_answered, timeout)
             finally:
                 self._flushing -= 1
 
@@ -310,8 +310,8 @@ class Producer:
         while True:
             with self._lock:
                 self._idle += 1
-                self._changed.wait_for(
-                    lambda: self._closed or self._next_queue() is not None, idle_s
+                time.wait_for(
+                    self._changed, lambda: self._closed or self._next_queue() is not None, idle_s
                 )
                 self._idle -= 1
                 queue = self._next_queue()

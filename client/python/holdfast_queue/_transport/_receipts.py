@@ -7,10 +7,10 @@ import copy
 import logging
 import math
 import threading
-import time
 from concurrent.futures import Future, InvalidStateError
 from typing import Any, Union
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._specs import EnqueueResult
 from ._giving_up import Cause

@@ -11,12 +11,12 @@ from __future__ import annotations
 
 import re
 import threading
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 import grpc
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._protocol import METHODS
 from ._endpoints import parse_endpoints

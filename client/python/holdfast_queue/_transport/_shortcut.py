@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 
+from .._model import _real_time as time
 from ._channel import ChannelOptions
 from ._enqueue_stream import EnqueueStream
 from ._sockets import can_use_sockets

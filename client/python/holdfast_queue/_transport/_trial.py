@@ -6,9 +6,9 @@ import asyncio
 import contextlib
 import math
 import threading
-import time
 from typing import Any
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, Unavailable, from_status
 from .._model._protocol import messages
 from .._model._specs import EnqueueResult

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections import Counter
 from typing import Callable
 
 from .._job._job import Job
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._events import Event
 

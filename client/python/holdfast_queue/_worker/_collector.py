@@ -15,13 +15,13 @@ back, and counts a failure only if it has failed too.
 
 from __future__ import annotations
 
-import time
 from collections import Counter, OrderedDict
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from .._job._job import Job
 from .._job._outcomes import Verdict
+from .._model import _real_time as time
 from ._handlers import Collecting
 from ._job_list import JobList
 from ._policies import Retries

@@ -11,13 +11,13 @@ Each job has its own request, so a rejection cannot affect another job.
 from __future__ import annotations
 
 import threading
-import time
 from collections import deque
 from typing import Any, Callable
 
 from .._job._failures import recorded_name, to_report
 from .._job._job import Job
 from .._job._outcomes import Verdict
+from .._model import _real_time as time
 from .._model._errors import HoldfastError, lacks_room, too_old
 from .._model._forks import jitter
 from .._model._protocol import messages

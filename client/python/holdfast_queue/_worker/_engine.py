@@ -14,7 +14,6 @@ import contextlib
 import functools
 import logging
 import threading
-import time
 from collections import Counter, deque
 from dataclasses import dataclass
 from typing import Any, Callable, Protocol
@@ -35,6 +34,7 @@ from .._job._outcomes import (
 from .._job._progress import touch_with_log
 from .._job._remains import original_of, summary_of
 from .._job._results import warn_if_lost
+from .._model import _real_time as time
 from .._model._durations import describe, to_proto
 from .._model._errors import HoldfastError
 from .._model._events import Event, tell
@@ -329,7 +329,7 @@ class Engine:
     def _on_signal(self, run: Run) -> None:
         """The worker has the signal too. Until it closes, it would take the job straight back."""
         with self._lock:
-            self._changed.wait_for(lambda: self._closed is not None, _CLOSING_S)
+            time.wait_for(self._changed, lambda: self._closed is not None, _CLOSING_S)
         self._interrupt(run, "stop")
 
     def _start_clock(self, run: Run) -> None:
@@ -572,7 +572,7 @@ class Engine:
     def wait_for_handlers(self, deadline: float) -> bool:
         with self._lock:
             timeout = max(deadline - time.monotonic(), 0)
-            return self._changed.wait_for(lambda: not self._running, timeout)
+            return time.wait_for(self._changed, lambda: not self._running, timeout)
 
     def stop_handlers(self) -> None:
         for run in list(self._running.values()):

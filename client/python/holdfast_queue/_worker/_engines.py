@@ -10,10 +10,10 @@ import dataclasses
 import logging
 import sys
 import threading
-import time
 from typing import Any, Callable
 
 from .._client._client import Client
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._events import Event, tell
 from ._engine import SETTLE_S, Engine

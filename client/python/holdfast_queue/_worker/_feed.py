@@ -15,10 +15,10 @@ from __future__ import annotations
 import functools
 import logging
 import threading
-import time
 from collections.abc import Sequence
 from typing import Any, Callable, Protocol
 
+from .._model import _real_time as time
 from .._model._errors import LASTING_CODES, HoldfastError
 from .._model._events import Event
 from .._model._forks import jitter

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from typing import Any
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._forks import jitter
 from .._model._protocol import METHODS, messages
@@ -60,7 +60,7 @@ class LeaseReports:
     def wait(self, timeout: float) -> None:
         """Returns when no report is in flight, or after the timeout."""
         with self._changed:
-            self._changed.wait_for(lambda: self._open == 0, timeout)
+            time.wait_for(self._changed, lambda: self._open == 0, timeout)
 
     def _run(self, broken: Node, key: bytes, leases: list[tuple[int, int]]) -> None:
         try:

@@ -8,12 +8,12 @@ when the handler has taken longer than its timeout.
 from __future__ import annotations
 
 import threading
-import time
 from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Any, Callable
 
 from .._job._job import Job
+from .._model import _real_time as time
 from .._model._durations import from_proto
 from .._model._errors import HoldfastError, from_status
 from .._model._limits import ITEMS_MAX

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import functools
 import threading
-import time
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -20,6 +19,7 @@ from .._client._client import Client
 from .._job._failures import log_failure
 from .._job._job import Job, from_message
 from .._job._outcomes import HandlerCancelled, Outcome, Skip, Verdict, verdict_of
+from .._model import _real_time as time
 from .._model._durations import from_proto
 from .._model._errors import HoldfastError
 from .._model._events import Event

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 import weakref
 from collections import deque
 from typing import Callable
 
 from .._job._job import Job
 from .._job._progress import Pacer
+from .._model import _real_time as time
 
 # Each log costs the server a logged command.
 _DELAY_S = 2.0

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import math
-import time
 from dataclasses import dataclass
 
 from .._job._outcomes import Backoff
+from .._model import _real_time as time
 from .._model import _rules as rules
 from .._model._durations import seconds
 from .._model._errors import HoldfastError

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 import threading
-import time
 from typing import Callable
 
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._warnings import Warnings
 from ._policies import Policies, Retries

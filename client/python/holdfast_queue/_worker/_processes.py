@@ -9,12 +9,12 @@ import pickle
 import signal
 import socket
 import threading
-import time
 from multiprocessing.connection import Connection, Pipe, wait
 from typing import Any, Callable, Literal
 
 from .._job._failures import attach_report
 from .._job._job import Job
+from .._model import _real_time as time
 from .._model._codecs import Codec
 from .._model._protocol import messages
 from .._model._released_names import keep_released_name

@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections import Counter
 from typing import Any, Callable, NamedTuple
 
 from .._job._job import Job
+from .._model import _real_time as time
 from .._model._durations import from_proto
 from .._model._errors import HoldfastError
 from .._model._protocol import messages

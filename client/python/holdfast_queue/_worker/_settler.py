@@ -10,7 +10,6 @@ class: it leaves with the credit for its slot, and the stream's reader takes its
 from __future__ import annotations
 
 import threading
-import time
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Callable, Optional
@@ -18,6 +17,7 @@ from typing import Any, Callable, Optional
 from .._job._failures import log_failure, recorded_name, to_report
 from .._job._job import Job
 from .._job._outcomes import Bury, Verdict, apply_backoff
+from .._model import _real_time as time
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, QueueFull, from_status, lacks_room
 from .._model._limits import ITEMS_MAX
@@ -139,7 +139,7 @@ class Settler:
     def wait(self, timeout: float) -> bool:
         """Waits until nothing is open. Returns whether that is so."""
         with self._lock:
-            return self._changed.wait_for(lambda: self._open == 0, timeout)
+            return time.wait_for(self._changed, lambda: self._open == 0, timeout)
 
     def send_deletes(self) -> None:
         """Adds a batch to the stream's next message, unless one is in flight. Does not block."""
@@ -196,7 +196,7 @@ class Settler:
         while True:
             with self._lock:
                 self._idle += 1
-                self._changed.wait_for(lambda: self._next_key() is not None, _IDLE_S)
+                time.wait_for(self._changed, lambda: self._next_key() is not None, _IDLE_S)
                 self._idle -= 1
                 key = self._next_key()
                 if key is None:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 import signal
 import threading
-import time
 from collections.abc import Iterable
 from types import FrameType
 from typing import Any
+
+from .._model import _real_time as time
 
 _before: dict[int, Any] = {}  # for each signal that is caught, the handler that it had
 _watches: list[Watch] = []

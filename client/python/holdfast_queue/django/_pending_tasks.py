@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TypeVar
 
 from django.db import connections
@@ -11,6 +10,7 @@ from .._client._atomic import follows_other_commit, is_atomic, is_deliberate
 from .._client._client import Client
 from .._client._pending import PendingJob
 from .._job._transactions import note_write
+from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from ._isolation import is_in_manual_transaction

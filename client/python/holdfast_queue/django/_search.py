@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import time
 from collections import OrderedDict
 from collections.abc import Collection, Iterator
 from datetime import datetime, timedelta, timezone
@@ -18,6 +17,7 @@ from typing import Any
 
 from .._client._client import Client
 from .._job._job_info import JobInfo, to_info
+from .._model import _real_time as time
 from .._model._durations import time_of
 from .._model._errors import HoldfastError
 from .._model._protocol import VIEW_FULL
