@@ -68,6 +68,12 @@ def producer(scene: Scene) -> None:
     assert scene.stage.count(scene.name, "ready") == 2 * ENQUEUES, "not added exactly once"
 
 
+def large_request(scene: Scene) -> None:
+    """The libraries are more patient with a large request, but not before it has a connection."""
+    scene.ask(scene.start_at_name("drive"), "many", items=[{"hex": "00" * 40_000}] * 30)
+    assert scene.stage.count(scene.name, "ready") == 30, "not added exactly once"
+
+
 def worker(scene: Scene) -> None:
     """One job outlasts its lease before the freeze, and again after it."""
     lease_s = 1.5 * scene.move_s  # A renewal begins when two thirds are left.
@@ -110,7 +116,8 @@ def pending_job(scene: Scene) -> None:
     scene.wait(lambda: scene.stage.count(scene.name, "ready") == 1, "the release", scene.move_s)
 
 
-SCENARIOS = {scenario.__name__: scenario for scenario in (producer, worker, pending_job)}
+SCENARIOS = {scenario.__name__: scenario
+             for scenario in (producer, large_request, worker, pending_job)}
 
 
 def check(holdfast: str, command: Sequence[str], names: Iterable[str] = SCENARIOS,

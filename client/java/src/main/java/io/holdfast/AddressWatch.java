@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import io.grpc.CallOptions;
+import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
@@ -39,6 +40,9 @@ final class AddressWatch {
   private static final int WITNESSES_MAX = 16;
 
   private record Witness(String address, ManagedChannel channel) {}
+
+  /** Whether the channel that the latest move has left was connected. */
+  volatile boolean wasConnected;
 
   private final Connection connection;
   private final String endpoint;
@@ -138,6 +142,7 @@ final class AddressWatch {
   }
 
   private void moveTo(Witness witness) {
+    wasConnected = connection.channel().getState(false) == ConnectivityState.READY;
     connection.adopt(witness.channel);
     // Taken first, because these calls come back as retries.
     List.copyOf(open).forEach(Runnable::run);

@@ -235,9 +235,10 @@ final class Node {
       reply.completeExceptionally(error);
     }
 
-    /** A large request goes on, because it may have delayed the probe itself. */
+    /** A large request that is on its way goes on, because it may have delayed the probe itself. */
     private void leaveHungAddress() {
-      if (sent != null && Requests.isRepeatable(method, request) && Requests.isSmall(request)) {
+      if (sent != null && Requests.isRepeatable(method, request)
+          && (Requests.isSmall(request) || !watch.wasConnected)) {
         left = true;
         sent.cancel("the address does not respond", null);
       }
