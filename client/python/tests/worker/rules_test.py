@@ -16,7 +16,7 @@ from holdfast_queue._model._retry_policy import policy_from_proto
 from holdfast_queue._worker import _policies
 from holdfast_queue._worker._policies import Policies, Retries
 
-RULES = pathlib.Path(__file__).absolute().parents[2] / "rules"
+RULES = pathlib.Path(__file__).absolute().parents[3] / "rules"
 
 
 def cases(file: str, kind: str) -> list[list[str]]:
