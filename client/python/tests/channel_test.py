@@ -24,7 +24,7 @@ from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
 from holdfast_queue import AsyncClient, Client, HoldfastError
 from holdfast_queue._model._protocol import METHODS, messages
-from holdfast_queue._transport import _shortcut, _sockets
+from holdfast_queue._transport import _roots, _shortcut, _sockets
 from holdfast_queue._transport._calls import request_id_lifetime
 from holdfast_queue._transport._channel import ChannelOptions
 from holdfast_queue._transport._enqueue_stream import (
@@ -424,18 +424,45 @@ class StreamTest(StreamCase):
         self.assertEqual(hf.enqueue("q", 0), 2)
         self.assert_opens_no_stream(self.client(tls=grpc.ssl_channel_credentials(own, key, own)))
 
-    def test_a_stream_trusts_only_the_default_roots_of_grpc(self) -> None:
+    def test_a_stream_trusts_the_file_of_grpc(self) -> None:
         pair, options = make_certificate(), ChannelOptions(tls=True)
         connect = functools.partial(_sockets.connect, serve(self, self.server, pair), options, 60)
         self.assertTrue(_sockets.can_use_sockets(options))
         self.addCleanup(_sockets._context.cache_clear)
+        self.assertRaisesRegex(OSError, "CERTIFICATE_VERIFY_FAILED", connect)
         with tempfile.NamedTemporaryFile(buffering=0) as file:
             file.write(pair[1])
-            with mock.patch.dict(os.environ, SSL_CERT_FILE=file.name):
-                self.assertRaisesRegex(OSError, "CERTIFICATE_VERIFY_FAILED", connect)
             _sockets._context.cache_clear()
             with mock.patch.dict(os.environ, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=file.name):
                 connect().close()
+
+    def test_calls_and_streams_trust_the_systems_cas_unless_the_program_names_others(self) -> None:
+        pair, other = make_certificate(), make_certificate()[1]
+        self.endpoint = serve(self, self.server, pair)
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        file, other_file = (pathlib.Path(folder.name, name) for name in ("0123abcd.0", "other.pem"))
+        damaged = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+        file.write_bytes(damaged + pair[1])
+        other_file.write_bytes(other)
+        for place in (
+            mock.patch.object(_roots, "_BUNDLES", ("/missing", str(file))),
+            mock.patch.object(_roots, "_FOLDER", folder.name),
+            mock.patch.dict(os.environ, SSL_CERT_FILE=str(file)),
+            mock.patch.dict(os.environ, SSL_CERT_DIR=f"/missing:{folder.name}"),
+        ):
+            for cache in (_sockets._context, _roots._with_system):
+                cache.cache_clear()
+                self.addCleanup(cache.cache_clear)
+            with place:
+                self.assertEqual(self.streaming_client(tls=True).enqueue("q", 0), 2)
+                self.client(tls={"cert": pair[1], "key": pair[0]}).enqueue("q", 0)
+                trusted = _roots._certificates(_roots.default_roots()).keys()
+                self.assertGreater(trusted, _roots._certificates(_roots.grpc_roots()).keys())
+                with self.assertRaises(HoldfastError):
+                    self.client(tls={"ca": other}).enqueue("q", 0, timeout=0.2)
+                with mock.patch.dict(os.environ, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=str(other_file)):
+                    self.assertIsNone(_roots.default_roots())
 
     def test_a_program_that_sigpipe_would_kill_opens_no_stream(self) -> None:
         self.addCleanup(signal.signal, signal.SIGPIPE, signal.getsignal(signal.SIGPIPE))

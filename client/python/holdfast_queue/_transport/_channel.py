@@ -12,6 +12,7 @@ from .._model import _checks
 from .._model._errors import Unavailable
 from . import _green
 from ._inherited_sockets import prepare_channel
+from ._roots import default_roots
 
 MESSAGE_BYTES_MAX = 128 << 20
 
@@ -53,7 +54,8 @@ def tls_credentials(tls: Any) -> Any:
     for name, pem in pems.items():
         if not isinstance(pem, bytes) or b"-----BEGIN " not in pem:
             raise ValueError(f'tls["{name}"] must be the contents of a PEM file')
-    return grpc.ssl_channel_credentials(pems.get("ca"), pems.get("key"), pems.get("cert"))
+    roots = pems.get("ca") or default_roots()
+    return grpc.ssl_channel_credentials(roots, pems.get("key"), pems.get("cert"))
 
 
 def pem_of(tls: Any, *names: str) -> bytes | None:
@@ -72,7 +74,7 @@ def bearer(token: str) -> tuple[tuple[str, str], ...]:
 
 @dataclass(frozen=True)
 class ChannelOptions:
-    """tls: True takes the system's certificates. token: sent as `authorization: Bearer`.
+    """tls: True trusts gRPC's and the system's CAs. token: sent as `authorization: Bearer`.
 
     ca, identity: if `tls` was made from PEM, its roots, and its certificate with the key.
     server_name: the name in the node's certificate; "": the endpoint's host.
@@ -121,5 +123,5 @@ def open_channel(endpoint: str, options: ChannelOptions) -> Any:
         return grpc.insecure_channel(target, options=arguments)
     if options.server_name:
         arguments.append(("grpc.ssl_target_name_override", options.server_name))
-    credentials = grpc.ssl_channel_credentials() if options.tls is True else options.tls
+    credentials = tls_credentials({}) if options.tls is True else options.tls
     return grpc.secure_channel(target, credentials, options=arguments)

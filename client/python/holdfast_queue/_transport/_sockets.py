@@ -5,8 +5,6 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
-import pathlib
-import pkgutil
 import signal
 import socket
 import ssl
@@ -16,6 +14,7 @@ import grpc
 from .._model._forks import is_uwsgi_master
 from . import _green
 from ._channel import ChannelOptions
+from ._roots import default_roots, grpc_roots
 
 # Only gRPC can follow these variables.
 _TLS_VARIABLES = ("GRPC_SSL_CIPHER_SUITES", "GRPC_USE_SYSTEM_ROOTS_OVER_LANGUAGE_CALLBACK")
@@ -63,18 +62,12 @@ def _is_instrumented() -> bool:
     )
 
 
-def _default_roots() -> bytes:
-    """Those of gRPC, which can differ from those of `ssl`."""
-    if path := os.environ.get("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"):
-        return pathlib.Path(path).read_bytes()
-    return pkgutil.get_data("grpc._cython", "_credentials/roots.pem") or b""
-
-
 @functools.lru_cache(maxsize=8)
 def _context(ca: bytes | None, identity: bytes | None) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.load_verify_locations(cadata=(ca or _default_roots()).decode("ascii", "ignore"))
+    roots = ca or default_roots() or grpc_roots()
+    context.load_verify_locations(cadata=roots.decode("ascii", "ignore"))
     context.set_alpn_protocols(["h2"])
     if identity is not None:
         # `ssl` reads a key only from a file, and this one never reaches a disk.
