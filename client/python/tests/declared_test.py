@@ -5,8 +5,9 @@ import pickle
 import unittest
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
-from datetime import date, datetime, time, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
+from pathlib import Path
 from typing import Any, Generic, Literal, NamedTuple, NewType, Optional, TypedDict, TypeVar, Union
 from uuid import UUID
 
@@ -54,6 +55,19 @@ class Row(TypedDict):
     day: date
 
 
+class Days(list[date]):
+    pass
+
+
+class Reply(pydantic.BaseModel, Generic[T]):
+    it: T
+
+
+@dataclass
+class Replies(Generic[T]):
+    all: list[Reply[T]]
+
+
 class Model(pydantic.BaseModel, strict=True, extra="forbid"):
     id: UUID = pydantic.Field(alias="ID")
     price: Decimal = pydantic.Field(Decimal(0), serialization_alias="cost")
@@ -75,6 +89,10 @@ class DeclaredTest(unittest.TestCase):
         cases: list[tuple[Any, Any]] = [
             *((type(one), one) for one in (*simple, 2**70, 1.5, True, None, "a")),
             (UserId, ID),
+            (Days, Days([DAY])),
+            (Replies[date], Replies([Reply[date](it=DAY)])),
+            (list[Union[Path, timedelta, date]], [Path("a"), timedelta(-1, 1), DAY]),
+            (Union[Path, str], "a"),
             (Counter[date], Counter([DAY])),
             (Row, {"day": DAY}),
             (dict[UUID, frozenset[date]], {ID: frozenset([DAY])}),
@@ -106,6 +124,8 @@ class DeclaredTest(unittest.TestCase):
             (dict[int, int], {"a": 1}, "a key of data must be int"),
             (list[Decimal], ["x"], "data[0] is not a valid Decimal"),
             (defaultdict[str, int], {}, "data cannot be rebuilt as defaultdict"),
+            (timedelta, "P1M", "data is not a valid timedelta"),
+            (timedelta, 5, "data must be timedelta, not int"),
             (Literal[1], True, "data must be 1"),
             (Model, {"ID": str(ID), "days": [1]}, "data.days[0]: "),
             (Union[Opened, Closed], day, "data fits both Opened and Closed"),
@@ -118,6 +138,8 @@ class DeclaredTest(unittest.TestCase):
     def test_a_typed_queue_rejects_what_its_worker_would_not_get(self) -> None:
         longer = pydantic.create_model("Longer", __base__=Model, note=(str, ""))
         holder = pydantic.create_model("Holder", it=(Model, ...))
+        field = pydantic.Field(None, validation_alias=pydantic.AliasPath("user", "id"))
+        hidden = pydantic.create_model("Hidden", user=(Optional[int], field))
         for kind, value, message in [
             (Box[int], Box("5"), "data.it must be int, not str"),
             (Opened, Opened(datetime(2027, 1, 5)), "data.day "),
@@ -127,6 +149,7 @@ class DeclaredTest(unittest.TestCase):
             (list[Opened], [Opened(DAY), Tree(DAY)], r"data\[1\].parts would be lost"),
             (dict[str, Box[Opened]], {"a": Box(Tree(DAY))}, r"data\['a'\].it.parts would be"),
             (holder, holder(it=longer(ID=ID)), "data.it.note would be lost"),
+            (hidden, hidden(user={"id": 7}), "data.user would be lost"),
         ]:
             for codec in (PLAIN_JSON, TypedJson()):
                 with self.subTest(message), self.assertRaisesRegex(DataMismatch, message):
@@ -146,6 +169,14 @@ class DeclaredTest(unittest.TestCase):
         with self.assertRaisesRegex(DataMismatch, "data.cents would arrive with another value"):
             codec.encode(Price(cents=5))
         self.assertEqual(PLAIN_JSON.decode(codec.encode(Price(cents=0, note="a"))), {"cents": 0})
+
+    def test_pydantic_reads_and_writes_the_same_durations(self) -> None:
+        theirs = pydantic.TypeAdapter(timedelta)
+        for value in (timedelta(0), timedelta(400, 3661, 5), timedelta(microseconds=-1)):
+            text = theirs.dump_python(value, mode="json")
+            self.assertEqual(as_declared(text, timedelta, "data"), value)
+            text = PLAIN_JSON.decode(PLAIN_JSON.encode(Box(value)))["it"]
+            self.assertEqual(theirs.validate_python(text), value)
 
     def test_producers_may_be_older_or_newer(self) -> None:
         self.assertEqual(as_declared({"day": "2027-01-05", "new": 1}, Tree, "data"), Tree(DAY))

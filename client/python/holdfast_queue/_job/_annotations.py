@@ -9,10 +9,13 @@ import re
 import types
 import warnings
 from collections import abc
-from typing import Any, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from .._model._declared import unresolved
+from .._model._generics import is_alias, meaning
 from .._model._typed import is_model
+
+_ALIASES_MAX = 100  # An alias can name itself.
 
 
 def _signature(function: Any) -> inspect.Signature:
@@ -38,17 +41,31 @@ def _resolved(annotation: Any, function: Any, known: dict[str, Any]) -> Any:
 
 def data_type(handler: Any, job_class: type) -> Any:
     """The X of a parameter Job[X] or list[Job[X]], or else Any."""
-    for parameter in _signature(handler).parameters.values():
+    for index, parameter in enumerate(_signature(handler).parameters.values()):
         try:
             kind = _resolved(parameter.annotation, handler, {"Job": job_class, "Any": Any})
         except Exception as error:  # An annotation can be any expression.
             if re.search(r"\bJob\[", str(parameter.annotation)):
                 raise unresolved("the handler", error) from None
             continue
-        for candidate in (kind, *get_args(kind)):
-            if get_origin(candidate) is job_class:
-                return get_args(candidate)[0]
+        try:
+            kind = _without_alias(kind)
+            for candidate in (kind, *map(_without_alias, get_args(kind))):
+                if get_origin(candidate) is job_class:
+                    return get_args(candidate)[0]
+        except NameError as error:  # An alias is evaluated only now, and may not be a Job[X].
+            if index == 0:
+                why = unresolved("the handler", error)
+                warnings.warn(f"{why}. Until then, its data has no type", stacklevel=6)
     return Any
+
+
+def _without_alias(kind: Any) -> Any:
+    for _ in range(_ALIASES_MAX):
+        if not (is_alias(kind) or get_origin(kind) is Annotated):
+            break
+        kind = meaning(kind)
+    return kind
 
 
 def warn_if_it_expects_data(handler: Any) -> None:
@@ -57,7 +74,7 @@ def warn_if_it_expects_data(handler: Any) -> None:
         return
     try:
         first, *_ = _signature(handler).parameters.values()
-        kind = _resolved(first.annotation, handler, {})
+        kind = _without_alias(_resolved(first.annotation, handler, {}))
     except Exception:
         return
     if isinstance(kind, type) and (dataclasses.is_dataclass(kind) or is_model(kind)):
@@ -74,7 +91,7 @@ def return_type(function: Any) -> Any:
     if annotation is inspect.Signature.empty or isinstance(function, type):
         return Any
     try:
-        kind = _resolved(annotation, function, {"Any": Any})
+        kind = _without_alias(_resolved(annotation, function, {"Any": Any}))
     except Exception as error:
         why = unresolved("the step's function", error)
         raise TypeError(f"{why}, or pass the type as returns=") from None

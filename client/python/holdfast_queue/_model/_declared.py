@@ -11,23 +11,25 @@ import enum
 import functools
 import json
 import sys
-import types
 from collections import Counter, OrderedDict, abc
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Callable, Literal, Union, get_args, get_origin, get_type_hints
+from pathlib import PurePath
+from typing import Annotated, Any, Callable, Literal, get_args, get_origin
 from uuid import UUID
 
 from ._codecs import read_datetime
+from ._generics import UNIONS, hints_of, meaning, parents
+from ._iso_durations import read_duration
 from ._typed import is_model, is_record, to_data
 
 _NONE = type(None)
-_UNIONS = (Union, getattr(types, "UnionType", Union))
 _ERRORS_MAX = 5
 _FROM_TEXT: dict[type, Callable[[str], Any]] = {
     datetime: read_datetime,
     date: date.fromisoformat,
     time: time.fromisoformat,
+    timedelta: read_duration,
     Decimal: Decimal,
     UUID: UUID,
 }
@@ -49,12 +51,12 @@ def as_declared(value: Any, kind: Any, path: str) -> Any:
         return value
     kind = _NONE if kind is None else kind
     base, arguments = get_origin(kind) or kind, get_args(kind)
-    if base in _UNIONS:
+    if base in UNIONS:
         return _one_of(value, arguments, path)
     if base is Literal:
         return _literal(value, arguments, path)
     if base is Annotated or not isinstance(base, type):
-        return as_declared(value, _meaning(base, arguments), path)
+        return as_declared(value, meaning(kind), path)
     if base in _COLLECTIONS:
         return _collection(value, base, arguments, path)
     if dataclasses.is_dataclass(base) or hasattr(base, "_fields"):
@@ -63,24 +65,10 @@ def as_declared(value: Any, kind: Any, path: str) -> Any:
         return _mapping(value, kind, path)
     if is_model(base):
         return value if isinstance(value, base) else _model(value, base, path)
+    if issubclass(base, list) and type(value) is list:  # as in `class Lines(list[Line])`
+        parent = next(one for one in parents(kind) if issubclass(get_origin(one) or one, list))
+        value = list(as_declared(value, parent, path))
     return _scalar(value, base, path)
-
-
-def _meaning(form: Any, arguments: tuple[Any, ...]) -> Any:
-    """The type behind an alias, a NewType, or a wrapper such as Final. Any for a TypeVar."""
-    if hasattr(form, "__value__"):
-        return _filled(form.__value__, form, arguments)
-    return arguments[0] if arguments else getattr(form, "__supertype__", Any)
-
-
-def _filled(kind: Any, generic: Any, arguments: tuple[Any, ...]) -> Any:
-    """Replaces the type variables of `generic` in `kind`."""
-    if not arguments:
-        return kind
-    given = dict(zip(getattr(generic, "__parameters__", ()), arguments))
-    if get_origin(kind) and (variables := getattr(kind, "__parameters__", ())):
-        return kind[tuple(given.get(one, Any) for one in variables)]
-    return given.get(kind, kind)
 
 
 def _wrong(value: object, kind: Any, path: str) -> DataMismatch:
@@ -103,9 +91,11 @@ def _scalar(value: Any, kind: Any, path: str) -> Any:
         read = next((_FROM_TEXT[one] for one in kind.__mro__ if one in _FROM_TEXT), None)
         if read and isinstance(value, str) and isinstance(result := read(value), kind):
             return result
+        if issubclass(kind, PurePath) and isinstance(value, str):
+            return kind(value)
         if kind is not bool and issubclass(kind, type(value)):
             return kind(value)
-    except (ValueError, TypeError, ArithmeticError):
+    except (ValueError, TypeError, ArithmeticError, NotImplementedError):
         raise DataMismatch(f"{path} is not a valid {kind.__name__}") from None
     raise _wrong(value, kind, path)
 
@@ -132,7 +122,8 @@ def _one_of(value: Any, kinds: tuple[Any, ...], path: str) -> Any:
         raise DataMismatch(", or ".join(list(dict.fromkeys(errors))[:_ERRORS_MAX]))
     if len(fits) == 1:
         return fits[0]
-    fits.sort(key=lambda fit: _distance(fit, value))
+    # Any text is a path, so a path comes last.
+    fits.sort(key=lambda fit: (isinstance(fit, PurePath), _distance(fit, value)))
     best, second = fits[:2]
     are_rivals = is_record(best) and is_record(second) and type(best) is not type(second)
     if are_rivals and _distance(best, value) == _distance(second, value):
@@ -198,16 +189,12 @@ def _key(key: Any, kind: Any, path: str) -> Any:
 def _field_types(kind: Any) -> dict[str, Any]:
     base: Any = get_origin(kind) or kind
     try:
-        hints = get_type_hints(base)
+        hints = hints_of(kind)
     except (NameError, TypeError) as error:
         raise unresolved(base.__name__, error) from None
     if dataclasses.is_dataclass(base):
         hints = {one.name: hints[one.name] for one in dataclasses.fields(base)}
-    hints = {**dict.fromkeys(getattr(base, "_fields", ()), Any), **hints}
-    for generic in (*getattr(base, "__orig_bases__", ()), kind):
-        origin, arguments = get_origin(generic), get_args(generic)
-        hints = {name: _filled(hint, origin, arguments) for name, hint in hints.items()}
-    return hints
+    return {**dict.fromkeys(getattr(base, "_fields", ()), Any), **hints}
 
 
 def unresolved(owner: str, error: Exception) -> TypeError:

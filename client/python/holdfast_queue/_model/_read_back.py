@@ -6,6 +6,7 @@ import dataclasses
 from decimal import Decimal
 from typing import Any
 
+from ._alias_paths import path_of
 from ._codecs import PLAIN_JSON, Codec, TypedJson
 from ._declared import DataMismatch, as_declared
 from ._typed import is_model, is_record
@@ -58,6 +59,12 @@ def _check_fields(sent: Any, read: Any, path: str, *, compares: bool = False) ->
                     f"{type(sent).__name__} as {type(read).__name__}; declare a type that has it"
                 )
             is_sent_as_is = not (is_dict or getattr(declared.get(name), "exclude", False))
+            is_lost = is_sent_as_is and part is not None and kept[name] is None
+            if is_lost and path_of(declared.get(name)):
+                raise DataMismatch(
+                    f"{path}.{name} would be lost, because a field's own key is in the way of its "
+                    "AliasPath; set populate_by_name in the model's config"
+                )
             _check_fields(part, kept[name], f"{path}.{name}", compares=compares and is_sent_as_is)
     elif is_dict and isinstance(read, dict) and len(sent) == len(read):
         for (key, part), got in zip(sent.items(), read.values()):

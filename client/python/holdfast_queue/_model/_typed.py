@@ -8,11 +8,14 @@ from __future__ import annotations
 import dataclasses
 import enum
 import sys
-from datetime import date, time
+from datetime import date, time, timedelta
 from decimal import Decimal
+from pathlib import PurePath
 from typing import Any
 from uuid import UUID
 
+from ._alias_paths import add_at_paths
+from ._iso_durations import write_duration
 from ._mappings import lost_contents
 
 
@@ -29,8 +32,9 @@ def is_record(value: object) -> bool:
 def to_data(value: Any, *, tagged: bool) -> Any:
     """Returns a copy in which records are dicts, and enums are their values.
 
-    Dates, decimals and UUIDs become text, unless they will be tagged by TypedJson. A Pydantic model
-    takes its own JSON form. Unknown types stay, so that the codec's error names their path.
+    Times, durations and paths become text. So do dates, decimals and UUIDs, unless TypedJson will
+    tag them. A Pydantic model takes its own JSON form. Unknown types stay, so that the codec's
+    error names their place.
     """
     if isinstance(value, enum.Enum):
         return to_data(value.value, tagged=tagged)
@@ -49,7 +53,9 @@ def to_data(value: Any, *, tagged: bool) -> Any:
         return value
     if isinstance(value, (date, time)):
         return value.isoformat()
-    return str(value) if isinstance(value, (Decimal, UUID)) else value
+    if isinstance(value, timedelta):
+        return write_duration(value)
+    return str(value) if isinstance(value, (Decimal, UUID, PurePath)) else value
 
 
 def _key(key: object) -> object:
@@ -75,7 +81,7 @@ def _readable(value: Any, dumped: Any) -> Any:
             if part is None and key in names and _is_unset(value, attribute):
                 continue  # Otherwise the receiver's exclude_unset would take it for an update.
             parts[read_as] = _readable(getattr(value, attribute, None), part)
-        return parts
+        return add_at_paths(type(value), parts) if is_model(type(value)) else parts
     if isinstance(dumped, dict) and isinstance(value, dict) and len(value) == len(dumped):
         return dict(zip(dumped, map(_readable, value.values(), dumped.values())))
     is_list = isinstance(dumped, list) and isinstance(value, (list, tuple, set, frozenset))
