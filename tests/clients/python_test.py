@@ -29,7 +29,7 @@ ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots", "pickles", "step_parts",
-                "declared", "rules")
+                "declared", "round_trips", "rules")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
              "foreign", "slow",
@@ -38,9 +38,10 @@ WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",
              "memory", "children", "forks", "replay", "waits", "patterns", "frameworks",
              "pending", "typed", "web", "work_stream", "edits", "reports", "overlap", "paths",
-             "frozen_time")
+             "frozen_time", "sessions", "aliases")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk", "django", "pydantic",
-                 "sentry-sdk", "fastapi", "uvicorn", "freezegun", "time-machine")
+                 "sentry-sdk", "fastapi", "uvicorn", "freezegun", "time-machine",
+                 "sqlalchemy[asyncio]", "aiosqlite")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
 TEST_TIMEOUT_S = 600

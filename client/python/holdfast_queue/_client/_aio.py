@@ -27,7 +27,7 @@ from . import _bulk_tasks
 from ._aio_calls import AsyncCalls
 from ._batch import Batch
 from ._client import Client
-from ._pending import AsyncPendingJob, add_pending_async
+from ._pending import AsyncPendingJob, add_pending_async, place_in
 from ._wait import OnProgress, Wait
 
 M = TypeVar("M", bound="Callable[..., Coroutine[Any, Any, Any]]")
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from collections.abc import Coroutine
 
     from typing_extensions import Unpack
+
+    from ._sessions import Place
 
 
 def _at_once(method: M) -> M:
@@ -139,10 +141,14 @@ class AsyncClient(AsyncCalls):
         data: D | Item,
         *,
         timeout: Duration | None = None,
+        session: Any = None,
         **options: Unpack[JobOptions],
     ) -> Coroutine[Any, Any, int]:
         """See Client.enqueue."""
-        return self._id(queue, self.sync._spec(data, options, queue), self.sync._limit(timeout))
+        spec, limit = self.sync._spec(data, options, queue), self.sync._limit(timeout)
+        if session is not None:
+            return self._pending_id(place_in(session, queue), spec, limit)
+        return self._id(queue, spec, limit)
 
     @_at_once
     def enqueue_with_result(
@@ -257,6 +263,9 @@ class AsyncClient(AsyncCalls):
 
     async def _id(self, queue: Any, spec: Any, limit: float) -> int:
         return (await self._result(queue, spec, limit)).id
+
+    async def _pending_id(self, place: Place, spec: Any, limit: float) -> int:
+        return await place.fill_async(await add_pending_async(self.sync, place.queue, spec, limit))
 
     async def _result(self, queue: Any, spec: Any, limit: float) -> EnqueueResult:
         self.sync._follow_gevent()

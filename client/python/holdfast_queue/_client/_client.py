@@ -82,7 +82,7 @@ from ._bulk_tasks import TaskOptions
 from ._groups import GroupInfo
 from ._history import KEEP_S, UNCHANGED
 from ._interfaces import Sender
-from ._pending import PendingJob, add_pending
+from ._pending import PendingJob, add_pending, place_in
 from ._polls import LATE_S, Polls
 from ._push import (
     IronMqQueue,
@@ -242,6 +242,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         data: D | Item,
         *,
         timeout: Duration | None = None,
+        session: Any = None,
         **options: Unpack[JobOptions],
     ) -> int:
         """Adds a job and returns its id. When it returns, the job is on stable storage.
@@ -249,6 +250,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         data: anything that JSON can represent, dataclasses, Pydantic models, or bytes, which are
         sent unchanged; with a codec, whatever that takes.
         timeout: overrides the client's.
+        session: a Session or AsyncSession of SQLAlchemy, which may be scoped. The job is pending
+        until the session commits, and is cancelled if it rolls back or closes. See enqueue_pending.
 
         The job's options:
 
@@ -282,6 +285,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         Raises QueueFull, TooLarge, Unavailable and other HoldfastErrors.
         """
+        if session is not None:
+            place = place_in(session, queue)
+            return place.fill(self.enqueue_pending(queue, data, timeout=timeout, **options))
         return self.enqueue_with_result(queue, data, timeout=timeout, **options).id
 
     def enqueue_with_result(

@@ -15,6 +15,7 @@ from .._transport._pending_jobs import CANCEL, RELEASE, Ticket
 
 if TYPE_CHECKING:
     from ._client import Client
+    from ._sessions import Place
 
 
 class _Decision:
@@ -85,6 +86,13 @@ def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJ
     if result.HasField("error"):
         raise from_status(result.error)
     return PendingJob(client, Ticket(result.job_id, added.token), queue)
+
+
+def place_in(session: Any, queue: Any) -> Place:
+    """Joins the transaction of a SQLAlchemy session. Only this imports SQLAlchemy."""
+    from ._sessions import reserve_place  # noqa: PLC0415
+
+    return reserve_place(session, text(queue, "queue"))
 
 
 def settle(action: int, jobs: Iterable[PendingJob]) -> bool:

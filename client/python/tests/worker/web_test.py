@@ -55,8 +55,7 @@ class WebTest(WarningsTest):
         environment = {**os.environ, "HOLDFAST_ENDPOINT": self.node.endpoint}
         server = self.python("-m", "uvicorn", "web:app", "--port=0", env=environment)
         url = wait_until(lambda: re.search(r"(http://127\S+) ", self.output()))[1]
-        headers = {"Content-Type": "application/json"}
-        request = urllib.request.Request(f"{url}/mail", b'{"to": "anna"}', headers)
+        request = urllib.request.Request(f"{url}/users/anna", method="POST")
         with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
             self.assertGreater(int(json.load(response)), 0)
         self.expect("to anna")
