@@ -20,6 +20,7 @@ from .._model._protocol import METHODS
 from ._channel import open_channel
 from ._grpc_use import using_grpc
 from ._statuses import from_grpc
+from ._unary import Unary
 
 if TYPE_CHECKING:
     from ._nodes import Node
@@ -117,7 +118,7 @@ class AddressWatch:
             unused = stack.enter_context(contextlib.ExitStack())
             unused.callback(witness.close)
             try:
-                witness.unary_unary(_PROBE.path)(b"", _WITNESS_S, node.metadata)
+                Unary(witness.unary_unary(_PROBE.path))(b"", _WITNESS_S, node.metadata)
             except grpc.RpcError as error:
                 if not from_grpc(error, node.endpoint)._is_from_node:
                     return
