@@ -454,7 +454,7 @@ class StreamTest(StreamCase):
             for cache in (_sockets._context, _roots._with_system):
                 cache.cache_clear()
                 self.addCleanup(cache.cache_clear)
-            with place:
+            with mock.patch.dict(os.environ, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=""), place:
                 self.assertEqual(self.streaming_client(tls=True).enqueue("q", 0), 2)
                 self.client(tls={"cert": pair[1], "key": pair[0]}).enqueue("q", 0)
                 trusted = _roots._certificates(_roots.default_roots()).keys()

@@ -211,7 +211,7 @@ def _after_end(session: Any, ended: Any) -> None:
     session.info[_KEY] = None
     places, transaction.places = transaction.places, []
     if transaction.is_aborted and not transaction.commits:
-        transaction.end(CANCEL, places, "is cancelled, because a statement failed before the commit")
+        transaction.end(CANCEL, places, "is cancelled, because its transaction had failed")
     elif transaction.is_committed:
         transaction.end(RELEASE, places)
     elif transaction.commits or (_outlives(session) and not transaction.is_rolled_back):

@@ -57,7 +57,9 @@ class AliasesTest(NodeTest):
         for annotation in (names["MyJob"], names["Of"][Order], names["Again"]):
             self.check(annotation)
 
-        def handle(job: names["Hidden"]) -> None:
+        hidden = names["Hidden"]
+
+        def handle(job: hidden) -> None:
             pass
 
         with self.assertWarnsRegex(UserWarning, "NotImported") as warned:
