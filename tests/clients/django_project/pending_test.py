@@ -63,6 +63,20 @@ class PendingTest(PendingCase):
     def tearDown(self) -> None:
         connections.close_all()
 
+    def test_ctrl_c_during_an_enqueue_cancels_its_job(self) -> None:
+        def lose_first_response(*arguments: Any, **fields: Any) -> Any:
+            responses.append(call(*arguments, **fields))
+            if len(responses) == 1:
+                raise KeyboardInterrupt
+            return responses[-1]
+
+        call, responses = self.hf.call, []
+        with (self.assertRaises(KeyboardInterrupt), atomic(),
+              mock.patch.object(self.hf, "call", lose_first_response)):
+            echo.enqueue()
+        job = self.hf.get_job(responses[0].results[0].job_id, with_finished=True)
+        self.assertEqual(job.outcome, "cancelled")
+
     def test_commits_rollbacks_and_savepoints(self) -> None:
         for using in ("default", "lite"):
             with atomic(using):

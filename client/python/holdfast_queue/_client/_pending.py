@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import threading
 from collections.abc import Iterable
 from concurrent.futures import Future
@@ -10,12 +11,16 @@ from typing import TYPE_CHECKING, Any
 
 from .._model._checks import text
 from .._model._errors import HoldfastError, from_status, too_old
+from .._model._protocol import messages
 from .._model._specs import EnqueueResult
+from .._transport._calls import identify
 from .._transport._pending_jobs import CANCEL, RELEASE, Ticket
 
 if TYPE_CHECKING:
     from ._client import Client
     from ._sessions import Place
+
+_UNDO_S = 3.0
 
 
 class _Decision:
@@ -73,11 +78,27 @@ class PendingJob:
         return settle(CANCEL, [self]) and self._result is not None
 
 
+def _store(client: Client, queue: str, spec: Any, limit: float) -> Any:
+    """After Ctrl-C, the caller rolls back, so this repeats the call to cancel its job."""
+    named = messages.EnqueuePendingRequest(queue=queue)
+    slot = identify("EnqueuePending", named, limit)
+    fields = {field.name: value for field, value in named.ListFields()}
+    try:
+        return client.call("EnqueuePending", timeout=limit, jobs=[spec], **fields)
+    except (KeyboardInterrupt, SystemExit):
+        with contextlib.suppress(HoldfastError):
+            added = client.call("EnqueuePending", timeout=_UNDO_S, jobs=[spec], **fields)
+            if not added.results[0].HasField("error"):
+                client._pending.settle(CANCEL, [Ticket(added.results[0].job_id, added.token)])
+        raise
+    finally:
+        if slot:
+            slot.free()
+
+
 def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJob:
     try:
-        added = client.call(
-            "EnqueuePending", timeout=limit, queue=text(queue, "queue"), jobs=[spec]
-        )
+        added = _store(client, text(queue, "queue"), spec, limit)
     except HoldfastError as error:
         if error.code == "UNIMPLEMENTED" and not (error._is_from_node or error.retryable):
             raise too_old("pending jobs") from None
