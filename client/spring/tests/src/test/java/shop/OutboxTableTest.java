@@ -76,6 +76,15 @@ class OutboxTableTest extends NodeCase {
   }
 
   @Test
+  void missingRelayIsNamedAtTheFirstStartAndSoonAfterACommit(CapturedOutput log) {
+    withDatabase("holdfast.outbox.table=unserved", "holdfast.outbox.max-lag=1h").run(context -> {
+      assertThat(log).containsPattern("WARN.*created the outbox table unserved.*holdfast-relay");
+      enqueue(context);
+      await().until(() -> log.getAll().contains("no relay has taken the jobs in the table unse"));
+    });
+  }
+
+  @Test
   void refusedRowShowsInTheHealthDetails() {
     withDatabase("holdfast.outbox.table=refusing", "holdfast.outbox.max-lag=1h").run(context -> {
       await().until(() -> health(context).startsWith("UP"));

@@ -7,6 +7,7 @@ import io.holdfast.ClientBuilder;
 import io.holdfast.Codec;
 import io.holdfast.Outbox;
 import java.sql.SQLException;
+import java.util.concurrent.Executor;
 import javax.sql.DataSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -112,9 +113,26 @@ public final class HoldfastAutoConfiguration {
     };
   }
 
+  /** The parameter makes Spring close the gate before the client. */
   @Bean
-  HoldfastTemplate holdfastTemplate(Client client, OutboxTable table, Observations observations) {
-    return new HoldfastTemplate(client, table, observations);
+  ShutdownGate holdfastShutdownGate(Client client) {
+    return new ShutdownGate();
+  }
+
+  /** An executor can wait for its tasks when it closes, and their transactions may still commit. */
+  @Bean
+  SmartInitializingSingleton holdfastShutdownOrder() {
+    return () -> {
+      for (String executor : context.getBeanNamesForType(Executor.class, false, false)) {
+        context.getBeanFactory().registerDependentBean("holdfastShutdownGate", executor);
+      }
+    };
+  }
+
+  @Bean
+  HoldfastTemplate holdfastTemplate(
+      Client client, OutboxTable table, Observations observations, ShutdownGate gate) {
+    return new HoldfastTemplate(client, table, observations, gate);
   }
 
   @Bean

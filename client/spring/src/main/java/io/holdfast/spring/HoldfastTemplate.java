@@ -32,11 +32,13 @@ public class HoldfastTemplate {
   private final Client client;
   private final OutboxTable table;
   private final Observations observations;
+  private final ShutdownGate gate;
 
-  HoldfastTemplate(Client client, OutboxTable table, Observations observations) {
+  HoldfastTemplate(Client client, OutboxTable table, Observations observations, ShutdownGate gate) {
     this.client = client;
     this.table = table;
     this.observations = observations;
+    this.gate = gate;
   }
 
   /**
@@ -49,6 +51,7 @@ public class HoldfastTemplate {
    *     DataSource
    * @throws org.springframework.dao.DataAccessException if the row cannot be written
    * @throws io.holdfast.HoldfastException if the call fails. A transaction is then rollback-only
+   * @throws IllegalStateException for a pending job, once the application has shut down
    */
   public void enqueue(String queue, Object data) {
     add(queue, () -> client.enqueue(queue, data), () -> List.of(client.enqueuePending(queue, data)),
@@ -78,7 +81,7 @@ public class HoldfastTemplate {
     Connection connection = HAS_JDBC && source != null ? JdbcTransactions.connection(source) : null;
     boolean hasOutbox = connection != null && table.serves(connection);
     observations.enqueue(queue, hasOutbox, () -> {
-      if (open && !hasOutbox && TransactionJobs.add(pending)) {
+      if (open && !hasOutbox && TransactionJobs.add(gate, pending)) {
         return null;
       } else if (connection != null) {
         write(connection, direct, insert);
@@ -105,6 +108,10 @@ public class HoldfastTemplate {
       throw JdbcTransactions.translate(error);
     }
     JdbcTransactions.commitIfLate(connection);
-    table.watch();
+    if (TransactionSynchronizationManager.isSynchronizationActive()) {
+      JdbcTransactions.afterCommit(late -> table.watch()); // Until then, the row is invisible.
+    } else {
+      table.watch();
+    }
   }
 }

@@ -10,6 +10,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +28,9 @@ final class OutboxTable implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
   private static final Pattern OBJECT = Pattern.compile("(INDEX |TRIGGER )?holdfast_outbox(\\w*)");
   private static final int STATEMENT_TIMEOUT_S = 10;
+  private static final Duration RELAY_START = Duration.ofSeconds(2); // It claims a row by then.
+  private static final String REMEDY = "Jobs from transactions run only after holdfast-relay has "
+      + "moved them to the cluster, so start it with this database's DATABASE_URL";
 
   /** Runs statements in one transaction. */
   interface Work<T> {
@@ -89,7 +93,9 @@ final class OutboxTable implements AutoCloseable {
       // If only one table is left, this fails, and the caller names the command that repairs it.
       if (!exists(statement, "holdfast_outbox_claims") || !exists(statement, "holdfast_outbox")) {
         statement.execute(rewrite(schema()));
-        LOG.info("created the outbox table {}", outbox.table());
+        if (!inTest) {
+          LOG.warn("created the outbox table {}. {}", outbox.table(), REMEDY);
+        }
       }
       return null;
     });
@@ -126,18 +132,38 @@ final class OutboxTable implements AutoCloseable {
     });
   }
 
-  /** Logs a warning if rows are still waiting after the longest lag. */
+  /** After a commit: warns soon if no relay works, and of rows that outlast the longest lag. */
   void watch() {
     if (!inTest && !watching.getAndSet(true)) {
-      timer.schedule(() -> {
+      if (RELAY_START.compareTo(maxLag) < 0) {
+        warnAfter(RELAY_START, this::missingRelay);
+      }
+      warnAfter(maxLag, () -> {
         watching.set(false);
-        try {
-          backlog().ifPresent(LOG::warn);
-        } catch (SQLException error) {
-          LOG.debug("could not read the outbox table", error); // Its role may have only INSERT.
-        }
-      }, maxLag.toMillis(), TimeUnit.MILLISECONDS);
+        return backlog();
+      });
     }
+  }
+
+  /** A relay that is merely slow has made a claim since the oldest row was written. */
+  private Optional<String> missingRelay() throws SQLException {
+    String idle = rewrite("SELECT FROM (SELECT created_at FROM holdfast_outbox "
+        + "WHERE refusal IS NULL ORDER BY id LIMIT 1) AS oldest "
+        + "WHERE created_at < now() - interval '1 s' AND NOT EXISTS "
+        + "(SELECT FROM holdfast_outbox_claims WHERE claimed_at >= oldest.created_at "
+        + "OR wait_until > now())");
+    return run(statement -> !statement.executeQuery(idle).next() ? null
+        : "no relay has taken the jobs in the table " + outbox.table() + ". " + REMEDY);
+  }
+
+  private void warnAfter(Duration delay, Callable<Optional<String>> check) {
+    timer.schedule(() -> {
+      try {
+        check.call().ifPresent(LOG::warn);
+      } catch (Exception error) {
+        LOG.debug("could not read the outbox table", error); // Its role may have only INSERT.
+      }
+    }, delay.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** Uses a new connection. Returns nothing unless the database is PostgreSQL. */

@@ -20,35 +20,38 @@ final class TransactionJobs implements TransactionSynchronization {
   private static final Logger LOG = LoggerFactory.getLogger(HoldfastTemplate.class);
 
   /** The state at a savepoint. */
-  private record Mark(int jobs, HoldfastException failure) {}
+  private record Mark(int jobs, RuntimeException failure) {}
 
+  private final ShutdownGate gate;
   private final List<PendingJob> jobs = new ArrayList<>();
   private final Map<Object, Mark> savepoints = new IdentityHashMap<>();
-  private HoldfastException failure; // Of an enqueue. It forbids the commit.
+  private RuntimeException failure; // Of an enqueue. It forbids the commit.
   private CommitWatch commit; // Null until the commit begins, and without JDBC.
   private boolean isCompleting; // Whether Spring has called beforeCompletion.
   private boolean succeeded;
 
-  private TransactionJobs() {}
+  private TransactionJobs(ShutdownGate gate) {
+    this.gate = gate;
+  }
 
   /** Enqueues in the thread's transaction. Returns false if the cluster is too old for that. */
-  static boolean add(Supplier<List<PendingJob>> enqueue) {
-    TransactionJobs own = current().orElseGet(TransactionJobs::new);
+  static boolean add(ShutdownGate gate, Supplier<List<PendingJob>> enqueue) {
+    TransactionJobs own = current().orElseGet(() -> new TransactionJobs(gate));
     TransactionSynchronizationManager.registerSynchronization(own); // Spring keeps a set.
     try {
-      own.jobs.addAll(enqueue.get());
+      own.gate.beginEnqueue();
+    } catch (IllegalStateException closed) {
+      throw own.forbidCommit(closed);
+    }
+    try {
+      own.track(enqueue.get());
     } catch (HoldfastException error) {
       if (error.code() == Status.Code.UNIMPLEMENTED) {
         return false;
       }
-      own.failure = error;
-      if (HoldfastTemplate.HAS_JDBC) {
-        JdbcTransactions.setRollbackOnly();
-      }
-      throw error;
-    }
-    if (OpenTransactions.canRollBack()) {
-      own.watchCommit(); // A JPA callback can enqueue after the time for beforeCompletion.
+      throw own.forbidCommit(error);
+    } finally {
+      own.gate.endCall();
     }
     if (HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasHiddenSavepoint()) {
       LOG.warn("a rollback to a savepoint will not cancel this job; upgrade to Spring Boot 3.4");
@@ -89,6 +92,7 @@ final class TransactionJobs implements TransactionSynchronization {
       throw new IllegalStateException(
           "the transaction is rollback-only, because it could not add a job", failure);
     }
+    gate.beginCommit(this);
   }
 
   /** Handles a failure in another beforeCommit callback. Spring ignores exceptions from here. */
@@ -113,6 +117,34 @@ final class TransactionJobs implements TransactionSynchronization {
 
   @Override
   public void afterCompletion(int status) {
+    try {
+      decide(status);
+    } finally {
+      gate.end(this);
+    }
+  }
+
+  private void track(List<PendingJob> added) {
+    jobs.addAll(added);
+    if (!OpenTransactions.canRollBack()) {
+      return;
+    }
+    if (mayBeCommitting()) {
+      watchCommit(); // A JPA callback can enqueue after the time for beforeCompletion.
+    } else if (Internals.readsStacks()) { // Otherwise the time for beforeCommit may have passed.
+      gate.addCancellable(this, added);
+    }
+  }
+
+  private RuntimeException forbidCommit(RuntimeException error) {
+    failure = error;
+    if (HoldfastTemplate.HAS_JDBC) {
+      JdbcTransactions.setRollbackOnly();
+    }
+    return error;
+  }
+
+  private void decide(int status) {
     if (commit != null) {
       commit.stop();
     }
@@ -141,7 +173,13 @@ final class TransactionJobs implements TransactionSynchronization {
   private void cancelFrom(int first) {
     List<PendingJob> undone = jobs.subList(first, jobs.size());
     undone.forEach(job -> LOG.info("cancelling job {} after a rollback", job.id()));
-    PendingJob.cancelAll(undone);
+    gate.beginCall();
+    try {
+      gate.forget(this, undone);
+      PendingJob.cancelAll(undone);
+    } finally {
+      gate.endCall();
+    }
     undone.clear();
   }
 
