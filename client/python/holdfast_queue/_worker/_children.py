@@ -48,7 +48,7 @@ from ._handlers import Handlers
 from ._job_list import JobList, jobs_of
 from ._runner import Runner
 
-CANCEL = "cancel"
+CANCEL, EXIT = "cancel", "exit"
 NEW_CHILD, WAS_SIGNALLED = b"+", b"?"  # requests to the nursery
 # The arguments of a Job, whether it needs a result, follows another or is cancelled, and for a
 # workflow its private attributes and its rows.
@@ -56,6 +56,9 @@ Described = tuple[dict[str, Any], bool, bool, bool, dict[str, Any], bytes]
 _ORPHAN_CHECK_S = 1.0
 _PROGRESS_S = 0.1  # The worker thins the reports out further.
 _PR_SET_PDEATHSIG = 1
+
+# A child calls these, in place of exit handlers, before the worker kills it in the middle of a job.
+before_kill: list[Callable[[], None]] = []
 
 
 def fork(main: Callable[[], None]) -> int:
@@ -298,6 +301,12 @@ class Child:
             self._has_call.put(True)
         elif isinstance(message, tuple):
             self._notes.responses.put(message[0])
+        elif message == EXIT:
+            try:
+                for function in before_kill:
+                    function()
+            finally:
+                os.kill(os.getpid(), signal.SIGKILL)
         elif (call := self._call) is not None:
             job, chain = call
             if message == CANCEL:

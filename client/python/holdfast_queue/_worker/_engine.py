@@ -42,6 +42,7 @@ from .._model._protocol import COMPLETE_SUSPEND, DISCONNECT_RELEASE
 from ._blocked import Blocked
 from ._completer import LEASE_ENDED
 from ._feed import Feed, Feeds
+from ._group_signal import GroupSignal
 from ._handlers import Handlers
 from ._job_list import jobs_of
 from ._leases import Leases
@@ -87,6 +88,7 @@ class Owner(Protocol):
     """What the engines of one worker share."""
 
     runner: Runner | Processes
+    group_signal: GroupSignal
 
     def tell(self, event: Event) -> None: ...
 
@@ -432,7 +434,21 @@ class Engine:
             one._failure = self._summarize(job, one, failure)
         if error is not None or failed or job._errors:
             job._free_frames(error, *(failure for _, failure in failed))
+        is_error = isinstance(summary, Exception) and not isinstance(summary, Outcome)
+        if is_error and self._owner.group_signal.has_program_ended():
+            with contextlib.suppress(RuntimeError):  # Handlers have used up the threads.
+                threading.Thread(target=self._excuse, args=(job, summary), daemon=True).start()
+                return
         self._on_end(job, summary)
+
+    def _excuse(self, job: Job, error: BaseException) -> None:
+        """Ends a failed run, without a failure if the worker's signal may have hit its program."""
+        run = self._running.get(job.key)
+        if run is not None and self._owner.group_signal.excuses_error():
+            self._on_signal(run)
+            if run.why == "stop":
+                log.warning("%r goes back, because the stop may have ended its program", job)
+        self._on_end(job, error)
 
     def _summarize(self, call: Job, job: Job, error: BaseException) -> BaseException:
         """Logs a failure while error trackers can still read the variables of its frames."""
@@ -498,7 +514,10 @@ class Engine:
         if error is None or isinstance(error, Outcome):
             return verdict_of(error, stopping=False)
         if run.why == "timeout":
-            return verdict_of(JobTimeout(self._handlers.of(job).timeout), stopping=False)
+            limit = self._options.timeout_limit
+            is_last = limit is not None and job.failures + 1 >= limit.attempts_max
+            timeout = JobTimeout(self._handlers.of(job).timeout)
+            return Verdict("buried" if is_last else "failed", None, timeout)
         # A job does not pay for an overdue renewal, but it does for an error in its handler.
         gave_up = job._gave_up_step or isinstance(error, (HandlerCancelled, asyncio.CancelledError))
         is_blameless = run.why == "stop" or (gave_up and self._leases.was_overdue(job))
@@ -526,6 +545,9 @@ class Engine:
             kind, error = "cancelled", None
         if kind == "done" and job._keeps_record:
             warn_if_lost(self._warnings, job.queue, job._follow_ups.result_beside(job._result))
+        limit = self._options.timeout_limit
+        if limit and kind == "buried" and isinstance(verdict.error, JobTimeout):
+            limit.on_burial(job, verdict.error)
         self._count(kind, job, error or original_of(verdict.error))
         self._continue_run(job, deleted=kind == "done")
 

@@ -18,6 +18,7 @@ from .._model._errors import HoldfastError
 from .._model._events import Event, tell
 from ._engine import SETTLE_S, Engine
 from ._feed import Feeds
+from ._group_signal import GroupSignal
 from ._handlers import Handlers
 from ._list_engine import ListEngine
 from ._options import OUTCOMES, Options, WorkerStatus
@@ -34,7 +35,10 @@ _WARNINGS = ("disconnected", "blocked", "stuck", "queue_blocked", "queue_unblock
 class Engines:
     """Thread-safe. Starts and closes once."""
 
-    def __init__(self, client: Client, handlers: Handlers, options: Options, loop: Any) -> None:
+    def __init__(
+        self, client: Client, handlers: Handlers, options: Options, loop: Any, signal: GroupSignal
+    ) -> None:
+        self.group_signal = signal
         shares = handlers.by_slots(options.concurrency)
         self._release_client = client._hold()
         self.runner: Runner | Processes = (

@@ -16,8 +16,10 @@ if sys.platform != "win32":
     import resource
 
 
-def _ended_programs() -> object:
+def ended_programs() -> object:
     """A value that changes when a child of this process ends, whether or not it is waited for."""
+    if sys.platform == "win32":
+        return None
     try:
         unreaped = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
     except (ChildProcessError, AttributeError):  # macOS lacks waitid before Python 3.13.
@@ -29,8 +31,8 @@ class Exposure:
     """Create it in the child, before the handler starts. Thread-safe."""
 
     def __init__(self) -> None:
-        self._before = _ended_programs()
+        self._before = ended_programs()
 
     def is_exposed(self) -> bool:
         """Whether a program has ended since then, or the handler has taken over the signal."""
-        return _ended_programs() != self._before or not _signals.is_ignored(signal.SIGTERM)
+        return ended_programs() != self._before or not _signals.is_ignored(signal.SIGTERM)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Callable
 
+from .._job._job import Job
 from .._job._outcomes import Backoff
 from .._model._errors import HoldfastError
 from .._model._events import Listener
@@ -11,6 +13,14 @@ from .._model._released_names import keep_released_name
 from ._child_limits import ChildLimits
 
 OUTCOMES = ("done", "failed", "returned", "buried", "lost", "suspended")
+
+
+@dataclass(frozen=True)
+class TimeoutLimit:
+    """Buries a job that times out in its last attempt, whatever its queue's retry policy says."""
+
+    attempts_max: int
+    on_burial: Callable[[Job, BaseException], None]  # It must not raise.
 
 
 @dataclass(frozen=True)
@@ -29,6 +39,7 @@ class Options:
     child_limits: ChildLimits = field(default_factory=ChildLimits)
     grace: float = 30.0  # between job.cancelled and the moment at which a handler is abandoned
     stop_grace: float = 3.0  # the same at the end of close()
+    timeout_limit: TimeoutLimit | None = None  # for Django, which counts attempts itself
 
 
 @dataclass(frozen=True)

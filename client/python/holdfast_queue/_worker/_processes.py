@@ -21,7 +21,7 @@ from .._model._released_names import keep_released_name
 from .._model._warnings import Warnings
 from .._transport._grpc_use import grpc_stopped, restart_grpc
 from ._child_limits import ChildLimits
-from ._children import CANCEL, NEW_CHILD, WAS_SIGNALLED, Child, Described, Nursery, fork
+from ._children import CANCEL, EXIT, NEW_CHILD, WAS_SIGNALLED, Child, Described, Nursery, fork
 from ._handlers import Handlers
 from ._job_list import is_cancelled_alone, jobs_of
 from ._runner import OnEnd
@@ -31,6 +31,7 @@ from ._worker_checks import check_connections
 log = logging.getLogger("holdfast_queue")
 
 KILL_GRACE_S = 2.0  # between job.cancelled and SIGKILL
+_BEFORE_KILL_S = 0.5  # With KILL_GRACE_S, it must fit into the grace of a stop.
 _CANCEL_CHECK_S = 0.1
 _EXIT_S = 5.0
 _START_S = 10.0
@@ -157,6 +158,8 @@ class _Child:
                     kill_at = time.monotonic() + KILL_GRACE_S
                     self._jobs.send(CANCEL)
                 elif kill_at is not None and time.monotonic() >= kill_at:
+                    self._jobs.send(EXIT)
+                    wait([self._life], _BEFORE_KILL_S)
                     self.kill()
                     return ProcessEnded("the handler was cancelled, did not stop, and was killed")
         notice_stop()

@@ -1,12 +1,23 @@
-"""Keeps Sentry's cron monitor from reporting a workflow's suspension as an error."""
+"""Reports errors to Sentry, and keeps its cron monitor from taking a suspension for one."""
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import sys
 from typing import Any
 
 from .._job._outcomes import Suspended, leaves
+
+
+def capture(error: BaseException, tags: dict[str, str]) -> None:
+    """Does nothing unless the program has imported Sentry. Never raises.
+
+    From version 3, Sentry makes no events from logs by default. Older ones drop the duplicate.
+    """
+    if (sentry := sys.modules.get("sentry_sdk")) is not None:
+        with contextlib.suppress(Exception):
+            sentry.capture_exception(error, tags=tags)
 
 
 def excuse_suspensions() -> None:

@@ -28,6 +28,7 @@ from .._transport import _green
 from . import _signals
 from ._child_limits import child_limits
 from ._engines import Engines
+from ._group_signal import GroupSignal
 from ._handlers import (
     CONCURRENCY_MAX,
     Collecting,
@@ -212,6 +213,7 @@ class Worker:
         if isinstance(self._client, WorkerHost):
             self._client._adopt(self)
         self._engines: Engines | None = None
+        self._group_signal = GroupSignal()
         self._sigterm_s = _SIGTERM_S
         self._after_start: Callable[[], None] | None = None  # may start threads: the fork is over
         self._pid = os.getpid()
@@ -409,7 +411,7 @@ class Worker:
             raise RuntimeError("the worker has already been started")
         _check_platform(self.options.processes)
         self._pid = os.getpid()
-        self._engines = Engines(self._client, self.handlers, self.options, loop)
+        self._engines = Engines(self._client, self.handlers, self.options, loop, self._group_signal)
         self._client._workers.add(self)
         self._engines.start()
         if self._after_start is not None:
@@ -433,6 +435,9 @@ class Worker:
     def run(self) -> None:
         """Works until SIGTERM or SIGINT, then closes. A second signal ends the process at once.
 
+        The signal may also reach the programs that handlers have started. If a program ends during
+        the stop, a job whose handler then raises an exception goes back without a failure.
+
         Raises a HoldfastError if the server refuses the worker and a retry cannot help, and a
         RuntimeError if abandoned handlers have taken all slots of a queue.
         """
@@ -442,6 +447,7 @@ class Worker:
                 engines.check_sigterm_after(self._sigterm_s)
             try:
                 while not (signals.received or engines.is_over or engines.lacks_slots):
+                    self._watch_programs(signals)
                     time.sleep(_CHECK_S)
                 stuck = engines.lacks_slots
             finally:
@@ -471,11 +477,16 @@ class Worker:
                 engines.check_sigterm_after(self._sigterm_s)
             try:
                 while not (signals.received or engines.is_over):
+                    self._watch_programs(signals)
                     await asyncio.sleep(_CHECK_S)
             finally:
                 await self._close_async()
         if engines.failure is not None:
             raise engines.failure
+
+    def _watch_programs(self, signals: _signals.Watch) -> None:
+        if not self.options.processes:  # Children notice the signal themselves.
+            self._group_signal.look(signals)
 
     async def _close_async(self) -> None:
         closer = ThreadPoolExecutor(1)  # Handlers may have filled the loop's executor.

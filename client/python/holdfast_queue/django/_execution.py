@@ -4,23 +4,28 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import logging
 from typing import Any
 
 from django.utils import timezone
 
-from .._job._failures import attach_report, describe_error, recorded_name
+from .._job._failures import attach_report, describe_error, own_trace, recorded_name
 from .._job._job import Job
 from .._job._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
 from .._job._results import LOST, encode_result
 from .._model._codecs import PLAIN_JSON
 from .._model._errors import HoldfastError, from_status
+from .._worker import _sentry
+from .._worker._group_signal import GroupSignal
 from . import _receipts, _sqlite
 from ._backend import HoldfastBackend
 from ._framework import Status, base, signals
 from ._isolation import job_scope, no_open_transaction
 from ._message import Message
-from ._task_results import apply_job, update
+from ._task_results import apply_job, fail, update
 from ._values import to_json
+
+log = logging.getLogger("holdfast_queue")
 
 _TOUCH_S = 1.0  # A cancelled task in a child process has 2 s left.
 _job: contextvars.ContextVar[Job | None] = contextvars.ContextVar("holdfast_job", default=None)
@@ -31,7 +36,7 @@ def current_job() -> Job | None:
     return _job.get()
 
 
-def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
+def run_job(backend: HoldfastBackend, worker_name: str, signal: GroupSignal, job: Job) -> Any:
     """A Worker's handler."""
     try:
         message = Message.decode(job.body)
@@ -48,11 +53,42 @@ def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
         before = _job.set(job)
         try:
             _start(backend, result, job, recorded_name(worker_name))
-            return _attempt(backend, result, job)
+            return _attempt(backend, result, job, signal)
         finally:
             _job.reset(before)
             if has_receipt and result.is_finished:
                 _receipts.note_end(backend.settings, message.token)
+
+
+def report_timeout(backend: HoldfastBackend, job: Job, error: BaseException) -> None:
+    """Finishes a task that the worker has buried at its timeout. Its thread may still run."""
+    try:
+        message = Message.decode(job.body)
+        with job_scope():
+            result = backend._describe(message.at_tick(job.attributes), job.id)
+            fail(result, str(error))
+            with contextlib.suppress(HoldfastError):  # The token may lack the permission `inspect`.
+                apply_job(result, backend.client.get_job(job.id))
+            update(result, status=Status.FAILED, finished_at=timezone.now())
+            _log_failure(result, error)
+            signals.task_finished.send_robust(type(backend), task_result=result)
+            if message.in_outbox and backend.settings.database:
+                _receipts.note_end(backend.settings, message.token)
+    except Exception:
+        log.exception("could not report the timeout of %r", job)
+
+
+def _log_failure(result: Any, error: BaseException) -> None:
+    """Django's own log of a failed task reaches the console only with DEBUG."""
+    name, report = result.task.module_path, describe_error(error)
+    trace = (type(error), error, own_trace(error.__traceback__))
+    with contextlib.suppress(Exception):  # A broken log handler must not repeat the task.
+        log.error(
+            "task %s (%s) failed: %s: %s",
+            *(name, result.id, report["type"], report["message"]),
+            exc_info=trace,
+        )
+    _sentry.capture(error, {"task": name})
 
 
 def _start(backend: HoldfastBackend, result: Any, job: Job, worker: str) -> None:
@@ -97,15 +133,16 @@ def _storable(returned: Any) -> Any:
     return value
 
 
-def _is_final(error: BaseException, job: Job, attempts_max: int) -> bool:
+def _is_final(error: BaseException, job: Job, attempts_max: int, signal: GroupSignal) -> bool:
     if isinstance(error, Outcome):
         return isinstance(error, Bury)
     job._notice_stop()
-    # A task that gives up at a deploy or at its timeout must get another attempt.
-    return not job.cancelled.is_set() and 0 < attempts_max <= job.failures + 1
+    # A task that gives up at a deploy must get another attempt. The worker judges a timeout.
+    is_last = 0 < attempts_max <= job.failures + 1
+    return is_last and not job.cancelled.is_set() and not signal.excuses_error()
 
 
-def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
+def _attempt(backend: HoldfastBackend, result: Any, job: Job, signal: GroupSignal) -> Any:
     is_done = False
     try:
         returned = _call(backend, result)
@@ -120,10 +157,11 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
     except BaseException as error:
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         report = {**describe_error(error), "type": path}
-        if not (is_done or _is_final(error, job, backend.settings.max_attempts)):
+        if not (is_done or _is_final(error, job, backend.settings.max_attempts, signal)):
             attach_report(error, report)
             raise
         result.errors.append(base.TaskError(exception_class_path=path, traceback=report["stack"]))
+        _log_failure(result, error)
         _finish(backend, result, job, Status.FAILED)  # Receivers read sys.exc_info().
         burial = Bury(report["message"])
         if not (is_done or isinstance(error, Bury)):

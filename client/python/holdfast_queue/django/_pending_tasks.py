@@ -13,6 +13,7 @@ from .._job._transactions import note_write
 from .._model import _real_time as time
 from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
+from ._exit_gate import gate
 from ._isolation import is_in_manual_transaction
 from ._message import Message
 from ._settings import Settings
@@ -41,13 +42,16 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
     used = connections.all(initialized_only=True)
     warn = settings.client._warnings.warn_or_reject
     if atomic := list(filter(is_atomic, used)):
-        if job := _add_pending(settings, queue, body, options):
-            task = PendingTask(job, message.path, queue, len(atomic))
-            task.is_committed = len(used) > len(atomic) and follows_other_commit(atomic)
-            for connection in atomic:
-                watch(connection, message.result_id(job.id), task)
-                note_write(connection)
-            return job.id
+        is_committed = len(used) > len(atomic) and follows_other_commit(atomic)
+        with gate.call():
+            if not is_committed:
+                gate.check_enqueue()
+            if job := _add_pending(settings, queue, body, options):
+                task = PendingTask(job, message.path, queue, len(atomic), is_committed)
+                for connection in atomic:
+                    watch(connection, message.result_id(job.id), task)
+                    note_write(connection)
+                return job.id
         warn("pending_unsupported", queue, "")
     elif any(map(is_in_manual_transaction, used)):
         # Such a program need not commit again, and a pending job would then be lost.

@@ -8,9 +8,11 @@ reads the statements that run while a task waits, because raw SQL can end one to
 
 from __future__ import annotations
 
+import atexit
 import functools
 import logging
 import os
+import weakref
 from dataclasses import dataclass
 from typing import Any, Callable
 
@@ -20,6 +22,8 @@ from .._client._atomic import is_atomic
 from .._client._pending import PendingJob, abandon, settle
 from .._job._writes import is_rollback, may_commit
 from .._transport._pending_jobs import CANCEL, RELEASE
+from .._worker._children import before_kill
+from ._exit_gate import gate
 from ._isolation import has_failed
 
 log = logging.getLogger("holdfast_queue")
@@ -43,6 +47,7 @@ class PendingTask:
     open_transactions: int
     is_committed: bool = False
     is_rolled_back: bool = False
+    claimed_by: str = ""  # See ExitGate.
     reads: int = 0
     first_read_at: float = 0.0
 
@@ -58,6 +63,24 @@ def watched(connection: Any, result_id: str) -> PendingTask | None:
     return found.tasks.get(result_id) if found else None
 
 
+def cancel_at_exit() -> None:
+    """Cancels the tasks of open transactions, which the database rolls back when we are gone."""
+    gate.close()
+    for _ in range(2):  # The second round finds the tasks whose enqueues were in flight.
+        watches = filter(None, (reference() for reference in _watches.copy()))
+        tasks = [task for one in watches for task in one.uncommitted() if gate.claim_for_exit(task)]
+        if tasks:
+            names = ", ".join(sorted({task.name for task in tasks}))
+            log.warning("the exit ends open transactions, so it cancels their tasks: %s", names)
+            settle(CANCEL, [task.job for task in tasks])
+        gate.wait()
+
+
+_watches: set[weakref.ref[_Watch]] = set()  # A WeakSet cannot be read while threads add to it.
+atexit.register(cancel_at_exit)
+before_kill.append(cancel_at_exit)
+
+
 def _leaves_doubt(error: BaseException) -> bool:
     """A proxy can lose the database during a commit, and keep its client's connection."""
     state = getattr(error.__cause__, "sqlstate", None) or getattr(error.__cause__, "pgcode", None)
@@ -69,7 +92,7 @@ def _leaves_doubt(error: BaseException) -> bool:
 
 
 class _Watch:
-    """The tasks of one connection's open transaction. Only the connection's thread uses it."""
+    """The tasks of one connection's open transaction. Only the connection's thread changes it."""
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection
@@ -81,6 +104,7 @@ class _Watch:
             wrapper = functools.partial(getattr(self, name), getattr(connection, name))
             setattr(connection, name, wrapper)
         connection.execute_wrappers.insert(0, self._execute)  # Django pops its own from the end.
+        _watches.add(weakref.ref(self, _watches.discard))
 
     @property
     def tasks(self) -> dict[str, PendingTask]:
@@ -89,11 +113,17 @@ class _Watch:
             self._pid, self._tasks, self._tasks_before = os.getpid(), {}, {}
         return self._tasks
 
+    def uncommitted(self) -> list[PendingTask]:
+        """The tasks that a rollback would cancel. Any thread may call it."""
+        tasks = [task for task in self.tasks.copy().values() if not task.is_committed]
+        return [] if not tasks or self._is_idle_sqlite() else tasks
+
     def _execute(self, execute: Any, sql: Any, params: Any, many: bool, context: Any) -> Any:
         if not self.tasks:
             return execute(sql, params, many, context)
         # MySQL commits before DDL, even if that then fails.
         if may_commit(sql, self._connection.vendor) and not has_failed(self._connection):
+            gate.claim_for_commit(self.tasks.values())
             self._keep_tasks()
         self._notice_sqlite_commit()
         try:
@@ -127,15 +157,17 @@ class _Watch:
 
     def _commit(self, commit: Callable[[], None]) -> None:
         action = CANCEL if self.tasks and has_failed(self._connection) else RELEASE
-        try:
-            commit()
-        except BaseException as error:
-            # If a rollback works after this, the database itself has rejected the commit.
-            self._commit_failed = True
-            if _leaves_doubt(error):
-                self._abandon()
-            raise
-        self._end(action)
+        with gate.call():
+            gate.claim_for_commit(self.tasks.values())
+            try:
+                commit()
+            except BaseException as error:
+                # If a rollback works after this, the database itself has rejected the commit.
+                self._commit_failed = True
+                if _leaves_doubt(error):
+                    self._abandon()
+                raise
+            self._end(action)
 
     def _rollback(self, rollback: Callable[[], None]) -> None:
         self._notice_sqlite_commit()
@@ -151,8 +183,10 @@ class _Watch:
             self._end(CANCEL)
 
     def _set_autocommit(self, change: Callable[[bool], None], autocommit: bool) -> None:
+        if autocommit and self.tasks:  # MySQL and SQLite commit here.
+            gate.claim_for_commit(self.tasks.values())
         change(autocommit)
-        if autocommit:  # MySQL and SQLite commit here.
+        if autocommit:
             self._end(RELEASE)
 
     def _savepoint(self, create: Callable[[str], None], name: str) -> None:
@@ -177,12 +211,16 @@ class _Watch:
         return [self.tasks.popitem()[1] for _ in range(len(self.tasks) - kept)][::-1]
 
     def _end(self, action: int, kept: int = 0) -> None:
+        with gate.call():
+            self._settle(action, self._take(kept))
+
+    def _settle(self, action: int, tasks: list[PendingTask]) -> None:
         released, cancelled = [], []
-        for task in self._take(kept):
+        for task in tasks:
             task.open_transactions -= 1
             task.is_committed |= action == RELEASE
             task.is_rolled_back |= action == CANCEL
-            if task.open_transactions:
+            if task.open_transactions or task.claimed_by == "exit":
                 continue
             if task.is_committed:
                 released.append(task.job)

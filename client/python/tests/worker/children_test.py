@@ -108,5 +108,38 @@ class ServiceStopTest(NodeTest):
         self.assertEqual(self.hf.get_queue(self.queue).counts.total_deleted, 1)
 
 
+class GroupSignalOnThreadsTest(NodeTest):
+    PROGRAM = """
+        import subprocess
+        worker = Worker(hf, max_attempts=1)
+        SCRIPT = "echo started; until [ -e go ]; do sleep 0.1; done"
+        worker.job(QUEUE)(lambda job: subprocess.run(["sh", "-c", SCRIPT], check=True))
+        @worker.job(QUEUE + ".async")
+        async def convert(job):
+            assert await (await asyncio.create_subprocess_shell(SCRIPT)).wait() == 0
+        @worker.job(QUEUE + ".bug")
+        def fail_during_the_stop(job):
+            print("started")
+            while worker.status().state != "closing":
+                time.sleep(0.01)
+            raise ValueError
+        worker.run()
+    """
+
+    def stop(self, number: int, *suffixes: str) -> list[tuple[str, int]]:
+        ids = [self.hf.enqueue(self.queue + suffix, 1) for suffix in suffixes]
+        process = self.program(self.PROGRAM)
+        self.expect("started", len(ids))
+        os.killpg(process.pid, number)
+        self.assertEqual(process.wait(PATIENCE_S), 0, self.output())
+        return [(job.state, job.failures) for job in map(self.hf.get_job, ids)]
+
+    def test_a_job_whose_program_dies_of_the_signal_is_not_charged(self) -> None:
+        self.assertEqual(self.stop(signal.SIGTERM, "", ".async"), [("ready", 0)] * 2)
+
+    def test_other_errors_during_a_stop_still_count(self) -> None:
+        self.assertEqual(self.stop(signal.SIGTERM, ".bug")[0][0], "buried")
+
+
 if __name__ == "__main__":
     main()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import dataclasses
 import functools
 from typing import Any
 
@@ -15,11 +16,13 @@ from django.utils.module_loading import import_string
 
 from holdfast_queue._model._errors import HoldfastError
 from holdfast_queue._model._unlimited import check_zero
+from holdfast_queue._worker._options import TimeoutLimit
 from holdfast_queue._worker._worker import Worker
 from holdfast_queue.django._backend import HoldfastBackend, backend_of_command
-from holdfast_queue.django._execution import run_job
+from holdfast_queue.django._execution import report_timeout, run_job
 from holdfast_queue.django._isolation import around_middleware
 from holdfast_queue.django._outbox_lag import watch_lag
+from holdfast_queue.django._pools import fit_pools
 from holdfast_queue.django._schedule_sync import ScheduleSync
 from holdfast_queue.django._sqlite import warn_of_locks
 from holdfast_queue.django._worker_imports import load_tasks, note_worker
@@ -114,6 +117,8 @@ class Command(BaseCommand):
             self.stdout.flush()
         warn_of_locks()
         _close_connections()
+        if not options["processes"]:  # Each child has its own pool.
+            fit_pools(sum(slots for _, slots in worker.handlers.by_slots(options["concurrency"])))
         _enable_health_checks()
         if backend.settings.database:
             worker._after_start = functools.partial(watch_lag, backend.settings)
@@ -137,6 +142,11 @@ class Command(BaseCommand):
             ),
             **{name: options[name] for name in _WORKER_OPTIONS + _CHILD_OPTIONS},
         )
+        if backend.settings.max_attempts > 0:
+            report = functools.partial(report_timeout, backend)
+            limit = TimeoutLimit(backend.settings.max_attempts, report)
+            worker.options = dataclasses.replace(worker.options, timeout_limit=limit)
+        handler = functools.partial(run_job, backend, options["name"], worker._group_signal)
         for queue in queues:
-            worker.job(queue)(functools.partial(run_job, backend, options["name"]))
+            worker.job(queue)(handler)
         return worker
