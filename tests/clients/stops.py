@@ -60,11 +60,15 @@ def _judge(stops: list[Stop], rows: set[str], jobs: set[str]) -> str:
     assert rows and not rows - jobs, f"commits without their jobs: {sorted(rows - jobs)[:9]}"
     by_name = {stop.name: stop for stop in stops}
     unbacked: collections.Counter[str] = collections.Counter()
+    faults = {}
     for key in jobs - rows:
         stop, transaction = by_name[key.partition(".")[0]], key.partition("/")[0]
         in_commit = transaction in stop.events("committing") - stop.events("ended")
-        assert in_commit or stop.was_killed, f"{key} has a job but no row:\n{stop.log[-4000:]}"
-        unbacked["killed" if stop.was_killed else "commit"] += 1
+        if in_commit or stop.was_killed:
+            unbacked["killed" if stop.was_killed else "commit"] += 1
+        else:
+            faults[key] = stop.log[-4000:]
+    assert not faults, f"jobs without rows: {sorted(faults)}\n{faults[min(faults)]}"
     signals = collections.Counter(stop.signal_name for stop in stops)
     cut = sum(len(stop.events("begun") - stop.events("ended")) for stop in stops)
     return (f"{len(stops)} stops ({signals['SIGTERM']} SIGTERM, {signals['SIGINT']} SIGINT) cut "

@@ -77,6 +77,17 @@ class PendingTest(PendingCase):
         job = self.hf.get_job(responses[0].results[0].job_id, with_finished=True)
         self.assertEqual(job.outcome, "cancelled")
 
+    def test_ctrl_c_during_a_rollback_cancels_the_task(self) -> None:
+        def interrupt_once() -> None:
+            del driver.rollback
+            driver.rollback()
+            raise KeyboardInterrupt
+
+        with self.assertRaises(KeyboardInterrupt), rolled_back():
+            result, driver = echo.enqueue(), connection.connection
+            driver.rollback = interrupt_once
+        self.expect("cancelled", result)
+
     def test_commits_rollbacks_and_savepoints(self) -> None:
         for using in ("default", "lite"):
             with atomic(using):

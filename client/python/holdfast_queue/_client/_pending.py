@@ -78,27 +78,25 @@ class PendingJob:
         return settle(CANCEL, [self]) and self._result is not None
 
 
-def _store(client: Client, queue: str, spec: Any, limit: float) -> Any:
+def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJob:
     """After Ctrl-C, the caller rolls back, so this repeats the call to cancel its job."""
-    named = messages.EnqueuePendingRequest(queue=queue)
+    named = messages.EnqueuePendingRequest(queue=text(queue, "queue"))
     slot = identify("EnqueuePending", named, limit)
-    fields = {field.name: value for field, value in named.ListFields()}
+    fields = {"jobs": [spec], **{field.name: value for field, value in named.ListFields()}}
     try:
-        return client.call("EnqueuePending", timeout=limit, jobs=[spec], **fields)
+        return PendingJob(client, _store(client, fields, limit), queue)
     except (KeyboardInterrupt, SystemExit):
         with contextlib.suppress(HoldfastError):
-            added = client.call("EnqueuePending", timeout=_UNDO_S, jobs=[spec], **fields)
-            if not added.results[0].HasField("error"):
-                client._pending.settle(CANCEL, [Ticket(added.results[0].job_id, added.token)])
+            client._pending.settle(CANCEL, [_store(client, fields, _UNDO_S)])
         raise
     finally:
         if slot:
             slot.free()
 
 
-def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJob:
+def _store(client: Client, fields: dict[str, Any], limit: float) -> Ticket:
     try:
-        added = _store(client, text(queue, "queue"), spec, limit)
+        added = client.call("EnqueuePending", timeout=limit, **fields)
     except HoldfastError as error:
         if error.code == "UNIMPLEMENTED" and not (error._is_from_node or error.retryable):
             raise too_old("pending jobs") from None
@@ -106,7 +104,7 @@ def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJ
     (result,) = added.results
     if result.HasField("error"):
         raise from_status(result.error)
-    return PendingJob(client, Ticket(result.job_id, added.token), queue)
+    return Ticket(result.job_id, added.token)
 
 
 def place_in(session: Any, queue: Any) -> Place:

@@ -17,7 +17,7 @@ from ._exit_gate import gate
 from ._isolation import is_in_manual_transaction
 from ._message import Message
 from ._settings import Settings
-from ._transaction_watch import PendingTask, watch, watched
+from ._transaction_watch import PendingTask, unwatch, watch, watched
 
 T = TypeVar("T")
 
@@ -47,9 +47,16 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
             if not is_committed:
                 gate.check_enqueue()
             if job := _add_pending(settings, queue, body, options):
-                task = PendingTask(job, message.path, queue, len(atomic), is_committed)
+                try:
+                    task = PendingTask(job, message.path, queue, len(atomic), is_committed)
+                    for connection in atomic:
+                        watch(connection, message.result_id(job.id), task)
+                except (KeyboardInterrupt, SystemExit):
+                    for connection in atomic:
+                        unwatch(connection, message.result_id(job.id))
+                    job.cancel()
+                    raise
                 for connection in atomic:
-                    watch(connection, message.result_id(job.id), task)
                     note_write(connection)
                 return job.id
         warn("pending_unsupported", queue, "")

@@ -9,6 +9,7 @@ reads the statements that run while a task waits, because raw SQL can end one to
 from __future__ import annotations
 
 import atexit
+import contextlib
 import functools
 import logging
 import os
@@ -16,7 +17,7 @@ import weakref
 from dataclasses import dataclass
 from typing import Any, Callable
 
-from django.db import DatabaseError
+from django.db import DatabaseError, Error
 
 from .._client._atomic import is_atomic
 from .._client._pending import PendingJob, abandon, settle
@@ -56,6 +57,11 @@ def watch(connection: Any, result_id: str, task: PendingTask) -> None:
     if not hasattr(connection, _ATTRIBUTE):
         setattr(connection, _ATTRIBUTE, _Watch(connection))
     getattr(connection, _ATTRIBUTE).tasks[result_id] = task
+
+
+def unwatch(connection: Any, result_id: str) -> None:
+    if watched(connection, result_id):
+        del getattr(connection, _ATTRIBUTE).tasks[result_id]
 
 
 def watched(connection: Any, result_id: str) -> PendingTask | None:
@@ -171,7 +177,13 @@ class _Watch:
 
     def _rollback(self, rollback: Callable[[], None]) -> None:
         self._notice_sqlite_commit()
-        rollback()
+        try:
+            rollback()
+        except (KeyboardInterrupt, SystemExit):  # Django's next step would release the tasks.
+            with contextlib.suppress(Error):
+                rollback()
+                self._end(CANCEL)
+            raise
         self._end(CANCEL)
 
     def _close(self, close: Callable[[], None]) -> None:
@@ -232,10 +244,11 @@ class _Watch:
                         task.job.id,
                     )
             else:
-                log.warning("cancelling task %s (job %d) after a rollback", task.name, task.job.id)
-                cancelled.append(task.job)
-        settle(CANCEL, cancelled)
+                cancelled.append(task)
+        settle(CANCEL, [task.job for task in cancelled])
         settle(RELEASE, released)
+        for task in cancelled:  # Only now, because Ctrl-C can interrupt a slow log.
+            log.warning("cancelling task %s (job %d) after a rollback", task.name, task.job.id)
 
     def _abandon(self) -> None:
         """The database may still be committing, so a release could come too early."""
