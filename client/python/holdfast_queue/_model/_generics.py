@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import types
 from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
@@ -29,7 +30,8 @@ def parents(kind: Any) -> list[Any]:
 def hints_of(kind: Any) -> dict[str, Any]:
     """Like get_type_hints, with each type variable replaced as the field's own class has it."""
     written = get_type_hints(get_origin(kind) or kind)
-    hints = {name: _filled(hint, _variables(kind)) for name, hint in written.items()}
+    module, given = (get_origin(kind) or kind).__module__, _variables(kind)
+    hints = {name: _filled(_unquoted(hint, module), given) for name, hint in written.items()}
     for parent in reversed(parents(kind)):
         if isinstance(base := get_origin(parent) or parent, type):
             inherited = hints_of(parent)
@@ -37,6 +39,20 @@ def hints_of(kind: Any) -> dict[str, Any]:
                 if written.get(name) == hint:
                     hints[name] = inherited[name]
     return hints
+
+
+def _unquoted(kind: Any, module: str) -> Any:
+    """Before Python 3.11, get_type_hints leaves the name in list["Tree"] as a string."""
+    if isinstance(kind, str):
+        holder = types.SimpleNamespace(__annotations__={"it": kind})
+        try:
+            return get_type_hints(holder, vars(sys.modules[module]))["it"]
+        except Exception:  # Such a class was accepted, so its items stay without a type.
+            return kind
+    origin, arguments = get_origin(kind), get_args(kind)
+    if origin is Literal:
+        return kind
+    return _rebuilt(kind, origin, arguments, tuple(_unquoted(one, module) for one in arguments))
 
 
 def _declared_parents(base: type) -> Any:
@@ -64,8 +80,11 @@ def _filled(kind: Any, given: dict[Any, Any]) -> Any:
         arguments = getattr(kind, "__pydantic_generic_metadata__", {}).get("parameters", ())
     if origin is Annotated:
         return _filled(arguments[0], given)
-    filled = tuple(_filled(one, given) for one in arguments)
-    if origin is Literal or filled == arguments:
+    return _rebuilt(kind, origin, arguments, tuple(_filled(one, given) for one in arguments))
+
+
+def _rebuilt(kind: Any, origin: Any, arguments: tuple[Any, ...], filled: tuple[Any, ...]) -> Any:
+    if filled == arguments:
         return kind
     generic: Any = Union if origin in UNIONS else origin
     try:
