@@ -42,6 +42,11 @@ export class Channel implements SessionOwner {
     return this.session.takesCalls && this.session.isDialled;
   }
 
+  /** The name has several addresses. */
+  get hasChoice(): boolean {
+    return this.session.hasChoice;
+  }
+
   start<T>(
     path: string,
     metadata: Metadata,

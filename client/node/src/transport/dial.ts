@@ -25,6 +25,7 @@ export type Trust = Pick<Credentials, 'tls'>;
 
 /** RFC 8305 recommends this head start for each address. */
 const NEXT_ADDRESS_MS = 250;
+const FAVOURITE_MS = 750;
 /** Node's default of 10 would reset streams while large requests wait. The callers bound those. */
 const SESSION_MEGABYTES_MAX = 1 << 20;
 
@@ -82,20 +83,30 @@ export function destroy({ socket, session }: Link): void {
  * give up a distant address after its head start, and stay with one whose handshake fails.
  */
 export class Dial {
+  /** The name has more than one address. */
+  hasChoice = false;
+  /** The address of the link that has won. */
+  winner: string | undefined;
   private addresses: string[] = [];
   private readonly racing = new Set<Link>();
   private timer: NodeJS.Timeout | undefined;
   private isOver = false;
 
-  /** Unless it is stopped, it calls `done` once, with the winner or the reason for the failure. */
+  /**
+   * Unless it is stopped, it calls `done` once, with the winner or the reason for the failure.
+   * `favourite`: an address that goes first, with a longer head start.
+   */
   constructor(
     host: string,
     private readonly open: (address: string) => Link,
     private readonly done: (result: Link | string) => void,
+    private readonly favourite?: string,
   ) {
     const found = (error: Error | null, all: { address: string }[]): void => {
       if (error) return this.finish(`Name resolution failed for ${host}: ${error.message}`);
-      this.addresses = all.map(({ address }) => address);
+      this.addresses = all.map(({ address }) => address).filter((one) => one !== favourite);
+      if (favourite !== undefined) this.addresses.unshift(favourite);
+      this.hasChoice = this.addresses.length > 1;
       this.tryNext('the name has no address');
     };
     if (isIP(host)) nextTick(found, null, [{ address: host }]);
@@ -126,9 +137,14 @@ export class Dial {
       return this.tryNext(String(error));
     }
     this.racing.add(link);
-    this.timer = setTimeout(() => this.tryNext(''), NEXT_ADDRESS_MS).unref();
+    const headStartMs = address === this.favourite ? FAVOURITE_MS : NEXT_ADDRESS_MS;
+    this.timer = setTimeout(() => this.tryNext(''), headStartMs).unref();
     link.session.unref();
-    link.session.once('remoteSettings', () => this.racing.delete(link) && this.finish(link));
+    link.session.once('remoteSettings', () => {
+      if (!this.racing.delete(link)) return;
+      this.winner = address;
+      this.finish(link);
+    });
     onLoss(link, (why) => {
       if (!this.racing.delete(link)) return;
       destroy(link);

@@ -25,6 +25,7 @@ export type { RequestOf, ResponseOf, UnaryMethod };
 const FAILURES_MAX = 3;
 /** A foreign response replaces a channel of this age, because the next may reach another proxy. */
 const REPLACE_MS = 1_000;
+const MAY_WAIT = /^(reserve|wait)/;
 
 /** Gets the failure of an attempt, and returns it. */
 type Count = (error: HoldfastError) => HoldfastError;
@@ -78,6 +79,10 @@ export class Node {
     this.isHinted = isHinted;
     this.rejected = rejected;
     this.name = toText(endpoint);
+  }
+
+  get hasSeveralAddresses(): boolean {
+    return this.channel?.hasChoice ?? false;
   }
 
   /** The same node over another connection, for long polls. */
@@ -141,6 +146,7 @@ export class Node {
     const metadata = { authorization: await this.credentials.authorization() };
     const start = (caller: Caller<string>): (() => void) => {
       const rpc = this.open().start(NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
+        isPrompt: true,
         message: (version) => caller.answered(version),
         ended: (end) => caller.failed(fromEnding(end, this.name)),
       });
@@ -258,6 +264,7 @@ export class Node {
     const channel = this.open();
     let answered = false;
     const listener: Listener<ResponseOf<M>> = {
+      isPrompt: !MAY_WAIT.test(method),
       headers: (headers) => this.hints.heard(headers, (shards) => keyOf(method, request, shards)),
       message: (response) => {
         answered = true;

@@ -15,6 +15,10 @@ import { type Codec, MessageReader, withPrefix } from './messages';
 
 /** No method of an Rpc or a Channel calls it before that method returns. */
 export interface Listener<T> {
+  /** The node responds without waiting for anything, so silence may mean that it hangs. */
+  readonly isPrompt?: boolean;
+  /** To end the call would cost too much, so it stays at an address that seems to hang. */
+  readonly waitsForPing?: boolean;
   headers?(headers: IncomingHttpHeaders): void;
   message(message: T): void;
   /** The server is about to close the connection. The call can still finish. */

@@ -14,6 +14,7 @@ import {
   setInterval,
   setTimeout,
 } from '../model/real_time';
+import { AddressWatch } from './address_watch';
 import { Dial, type Link, destroy, onLoss } from './dial';
 import type { Rpc } from './rpc';
 
@@ -40,6 +41,8 @@ export class Session {
   private readonly dial: Dial;
   private readonly ticker = setInterval(() => this.tick(), TICK_MS).unref();
   private link: Link | undefined;
+  /** Only if the name has several addresses. */
+  private watch: AddressWatch | undefined;
   private isRetired = false;
   private callCount = 0;
   /** Since the dial began or ended, or since the last pong. */
@@ -59,15 +62,22 @@ export class Session {
     return this.link !== undefined;
   }
 
+  get hasChoice(): boolean {
+    return this.dial.hasChoice;
+  }
+
   add(rpc: Rpc): void {
     this.idleTicks = 0;
     if (this.calls.add(rpc).size === 1 && this.owner.holdsProcess) this.ticker.ref();
+    this.watch?.add(rpc);
     if (this.link !== undefined) rpc.begin(this.link.session);
     if (++this.callCount === CALLS_MAX) this.retire();
   }
 
   forget(rpc: Rpc): void {
-    if (!this.calls.delete(rpc) || this.calls.size > 0) return;
+    if (!this.calls.delete(rpc)) return;
+    this.watch?.forget(rpc, this.calls);
+    if (this.calls.size > 0) return;
     this.ticker.unref();
     if (this.isRetired) this.close();
   }
@@ -93,7 +103,21 @@ export class Session {
       this.retire();
       for (const rpc of this.calls) rpc.listener.goaway?.();
     });
-    for (const rpc of this.calls) rpc.begin(session);
+    if (this.hasChoice)
+      this.watch = new AddressWatch(this.owner, this.dial.winner, () => this.leave());
+    for (const rpc of this.calls) {
+      this.watch?.add(rpc);
+      rpc.begin(session);
+    }
+  }
+
+  private leave(): void {
+    // A node that is stopping refuses connections, but still finishes its calls.
+    if (this.isRetired) return;
+    this.retire();
+    for (const rpc of this.calls) {
+      if (!rpc.listener.waitsForPing) rpc.fail('Connection dropped: its address hangs');
+    }
   }
 
   private heard(): void {

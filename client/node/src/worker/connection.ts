@@ -80,7 +80,11 @@ export class Connection implements StreamOwner {
     const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience, others));
     this.inUse = stream;
     stream
-      .open(this.follower?.queue, this.hasSubscribed ? '' : this.nodes.warnings.rejected)
+      .open(
+        this.follower?.queue,
+        this.hasSubscribed ? '' : this.nodes.warnings.rejected,
+        !this.conversation.keepsJobs,
+      )
       .catch((error: unknown) => this.ended(stream, error as HoldfastError));
   }
 

@@ -21,7 +21,7 @@ const UNHEARD_MS_MAX = 8_000;
 /** A node may respond to probes although its disk hangs. */
 const ALIVE_FACTOR = 3;
 
-type Probed = Pick<Node, 'responds'>;
+type Probed = Pick<Node, 'responds' | 'hasSeveralAddresses'>;
 
 /** A probe of the stream's node, and those of other nodes meanwhile. */
 interface Round {
@@ -65,8 +65,9 @@ export class StreamWatch {
       return true;
     }
     if (this.round !== undefined) return this.isFrozen(this.round, limitMs);
-    const isDue =
-      this.others.length > 0 ? unheardMs >= PROBE_AFTER_MS : silentMs >= PROBE_OWING_AFTER_MS;
+    // A silent probe also makes the connection try the other addresses of its name.
+    const hasChoice = this.others.length > 0 || this.node.hasSeveralAddresses;
+    const isDue = hasChoice ? unheardMs >= PROBE_AFTER_MS : silentMs >= PROBE_OWING_AFTER_MS;
     if (isDue) void this.ask(limitMs);
     return false;
   }

@@ -56,8 +56,9 @@ export class WorkStream {
   ) {}
 
   /** `queue`: whose leader it follows. `rejected`: the warnings that fail the subscription. */
-  async open(queue: string | undefined, rejected: string): Promise<void> {
+  async open(queue: string | undefined, rejected: string, waitsForPing: boolean): Promise<void> {
     this.call = await this.node.work(queue, rejected, {
+      waitsForPing,
       message: (response) => this.receive(response),
       ended: (end) => {
         // A node sends its window before it ends a stream without an error.

@@ -180,6 +180,29 @@ test('no call is sent before the server has spoken', LIMIT, async (t) => {
   }
 });
 
+test('a late call leaves an address that hangs, but not one that is slow', LIMIT, async (t) => {
+  const first = await listen(t);
+  await listen(t, createServer(), first.port, '127.0.0.2');
+  const addresses = [1, 2].map((last) => ({ address: `127.0.0.${last}` }));
+  t.mock.method(dns, 'lookup', (_host, _options, found) => setImmediate(found, null, addresses));
+  const channel = open(t, first, 'localhost');
+  const ends = [];
+  const start = (name, facts) =>
+    channel.start('/held', {}, {}, { ...facts, ended: () => ends.push(name) });
+  start('stays', { waitsForPing: true });
+  start('poll', {});
+  const slow = start('slow', { isPrompt: true });
+  await until(() => channel.session.watch?.race?.winner);
+  assert.deepEqual([channel.session.watch.race.winner, ends], ['127.0.0.1', []]);
+  // From now on it accepts connections, and says nothing.
+  first.removeAllListeners('connection').on('connection', (socket) => first.sockets.push(socket));
+  slow.cancel();
+  start('late', { isPrompt: true });
+  await until(() => ends.includes('late'));
+  assert.deepEqual(ends, ['slow', 'poll', 'late']);
+  assert.deepEqual(await call(channel), HELLO);
+});
+
 test('a name is looked up again, and its dead addresses are passed over', LIMIT, async (t) => {
   const server = await listen(t);
   await listen(t, createSilentServer(), server.port, '127.0.0.2');
