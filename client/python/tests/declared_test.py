@@ -155,6 +155,13 @@ class DeclaredTest(unittest.TestCase):
                 with self.subTest(message), self.assertRaisesRegex(DataMismatch, message):
                     codec_for(TypedQueue("q", kind), codec).encode(value)
 
+    def test_a_plain_queue_warns_of_a_field_that_its_own_key_hides(self) -> None:
+        field = pydantic.Field(None, validation_alias=pydantic.AliasPath("user", "id"))
+        hidden = pydantic.create_model("Shadowed", user=(Optional[int], field))
+        with self.assertLogs("holdfast_queue") as logs:
+            PLAIN_JSON.encode(hidden(user={"id": 7}))
+        self.assertIn("Shadowed will not get its field user", logs.output[0])
+
     def test_a_typed_queue_rejects_a_value_that_would_be_converted_twice(self) -> None:
         class Price(pydantic.BaseModel):
             cents: int

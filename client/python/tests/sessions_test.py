@@ -83,6 +83,19 @@ class SessionTest(SessionCase):
         self.assertIn("closed without a commit", logs.output[0])
         self.expect_jobs([])
 
+    def test_a_change_under_autocommit_keeps_its_job(self) -> None:
+        engine = self.engine.execution_options(isolation_level="AUTOCOMMIT")
+        for number, (bind, end) in enumerate(
+            [(engine, "close"), (engine, "rollback"), (self.engine, "close")]
+        ):
+            with orm.Session(bind) as session:
+                session.add(User(id=number))
+                session.flush()
+                self.add(number, session)
+                getattr(session, end)()
+        self.assertEqual(self.session.query(User).count(), 2)
+        self.expect_jobs([0, 1])
+
     def test_savepoints(self) -> None:
         """after_commit and after_rollback also run for savepoints: flask-sqlalchemy issue 645."""
         self.session.add(User(id=1))

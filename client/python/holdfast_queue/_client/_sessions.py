@@ -39,6 +39,8 @@ _lock = threading.Lock()  # for adding the listeners of engines
 _used_here: ContextVar[tuple[weakref.ref[_Transaction], ...]] = ContextVar(
     "holdfast_transactions", default=()
 )
+# The engine of the last rollback, if that has undone nothing because of autocommit.
+_autocommitted: ContextVar[Any] = ContextVar("holdfast_autocommitted", default=None)
 
 
 class Place:
@@ -143,6 +145,7 @@ def _listen_to_engines() -> None:
     event.listen(Engine, "commit", _on_commit)
     event.listen(Engine, "commit_twophase", _on_commit)
     event.listen(Engine, "handle_error", _on_error)
+    event.listen(Engine, "rollback", _on_rollback)
 
 
 def _open_here() -> list[_Transaction]:
@@ -171,6 +174,20 @@ def _has_failed(connection: Any) -> bool:
         return False
     info = getattr(connection.connection.driver_connection, "info", None)
     return getattr(info, "transaction_status", None) == _POSTGRES_IN_ERROR
+
+
+def _on_rollback(connection: Any) -> None:
+    _autocommitted.set(None)
+    if connection.invalidated:
+        return
+    driver = connection.connection.dbapi_connection
+    if connection.dialect.name == "sqlite":  # A program may also send BEGIN by itself.
+        has_begun = getattr(connection.connection.driver_connection, "in_transaction", True)
+        autocommits = getattr(driver, "isolation_level", "") is None and not has_begun
+    else:
+        ask = getattr(driver, "get_autocommit", None)  # MySQL's drivers
+        autocommits = ask() if ask else getattr(driver, "autocommit", None) is True
+    _autocommitted.set(connection.engine if autocommits else None)
 
 
 def _on_error(context: Any) -> None:
@@ -212,7 +229,7 @@ def _after_end(session: Any, ended: Any) -> None:
     places, transaction.places = transaction.places, []
     if transaction.is_aborted and not transaction.commits:
         transaction.end(CANCEL, places, "is cancelled, because its transaction had failed")
-    elif transaction.is_committed:
+    elif transaction.is_committed or _has_autocommitted(session):
         transaction.end(RELEASE, places)
     elif transaction.commits or (_outlives(session) and not transaction.is_rolled_back):
         # The database may still be committing, so a release could come too early.
@@ -221,6 +238,12 @@ def _after_end(session: Any, ended: Any) -> None:
         transaction.end(CANCEL, places)
     else:
         transaction.end(CANCEL, places, "is cancelled, because its session closed without a commit")
+
+
+def _has_autocommitted(session: Any) -> bool:
+    """Whether the session's changes stay, although it has just rolled back or closed."""
+    engine = _autocommitted.get()
+    return engine is not None and engine is getattr(session.bind, "engine", None)
 
 
 def _outlives(session: Any) -> bool:

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 from typing import Any
+
+log = logging.getLogger("holdfast_queue")
 
 
 class _Branch(dict[Any, Any]):
@@ -24,12 +28,24 @@ def add_at_paths(model: Any, data: dict[str, Any]) -> dict[str, Any]:
         if name not in data or not (path := path_of(field)):
             continue
         *steps, last = path
+        if steps and steps[0] == name and data[name] is not None:
+            _warn_once(model.__name__, name)
         branch = tree
         for step in steps:
             branch = branch.setdefault(step, _Branch()) if type(branch) is _Branch else branch
         if type(branch) is _Branch:
             branch[last] = data[name]
     return dict(_merged(data, tree)) if tree else data
+
+
+@functools.lru_cache(maxsize=256)
+def _warn_once(model: str, field: str) -> None:
+    log.warning(
+        "a handler that declares %s will not get its field %s, because the field's own key is in "
+        "the way of its AliasPath; set populate_by_name in the model's config",
+        model,
+        field,
+    )
 
 
 def _merged(data: Any, tree: Any) -> Any:
