@@ -101,6 +101,15 @@ WaitCause CauseOfDelay(const Job& job) {
   return cause;
 }
 
+// The end of its delay does not end this wait.
+WaitCause CauseOfSkippedPatch(const Job& job) {
+  return {.kind = WaitKind::kBackoff,
+          .message =
+              "it has entered a patch that its last worker's code lacks, and waits for a worker "
+              "that has it. After an hour of that, it is buried",
+          .job = job.id};
+}
+
 WaitCause CauseOfPending(const Job& job) {
   return {.kind = WaitKind::kPending,
           .message =
@@ -229,7 +238,7 @@ void AddCausesOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect,
     if (job.note_bytes > 0 && job.failures == 0 && causes->empty()) {
       AddCausesOfFullSubscribers(facts, may_inspect, causes);
     }
-    causes->push_back(CauseOfDelay(job));
+    causes->push_back(facts.has_skipped_patch ? CauseOfSkippedPatch(job) : CauseOfDelay(job));
     AddCausesOfStop(facts, causes);
     AddCauseOfGroupPause(facts, causes);
   } else if (job.state == JobState::kBuried) {

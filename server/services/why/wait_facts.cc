@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/mutant.h"
 #include "queue/model/caps.h"
@@ -178,9 +179,21 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
         PlanGroups({.queue = queue.name, .name = view.group});
       }
       if (queue.push != nullptr || IsSetAside(job)) PlanWorkers(JobId());
+      if (job.kin.steps > 0 && !IsSleeping(job)) PlanLastStep(job);
     } else if (job.awaits_outbox) {
       PlanWaitedLanes();
     }
+  }
+
+  // docs/reference/workflows.md describes the note. Its text begins with the attempt.
+  void PlanLastStep(const Job& job) {
+    const StepListQuery query = {.job = job.id, .first = job.kin.steps - 1U};
+    Plan(query, [this, attempt = absl::StrCat(job.attempts, " ")](const StepListResult& result) {
+      if (result.step_rows.empty()) return;
+      const StepView step = DecodeStepRow(result.step_rows.front()).value_or(StepView());
+      facts_.has_skipped_patch = step.kind == StepKind::kNote && step.name == "patch_skipped" &&
+                                 step.result.value.starts_with(attempt);
+    });
   }
 
   void PlanSteps() {

@@ -154,6 +154,7 @@ struct WaitFacts {
   CallFacts awaited = {};
   std::vector<std::string> awaited_messages = {};  // the first few names
   std::string awaited_timer = {};                  // empty: unknown
+  bool has_skipped_patch = false;                  // its last worker has given it back for that
   // ReadWaitFacts leaves these to its caller.
   NodeId slow_standby = {};  // 0: none
   LogDuration standby_lag = {};

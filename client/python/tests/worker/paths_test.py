@@ -6,6 +6,8 @@ import asyncio
 import contextlib
 import dataclasses
 import io
+import os
+import subprocess
 import time
 import urllib.error
 from collections.abc import Iterator
@@ -68,6 +70,8 @@ class PatchesTest(PathCase):
             self.node.advance(10)
             self.deploy(old)
         self.assertEqual(self.names("call"), [])
+        why = [os.environ["HOLDFAST_BIN"], "why", str(self.root), "--endpoint", self.node.endpoint]
+        self.assertIn("entered a patch", subprocess.check_output(why, text=True))
         self.deploy(self.new, advance=True)
         self.assertEqual(self.result(), "rejected")
 
