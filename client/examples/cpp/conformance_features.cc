@@ -151,10 +151,19 @@ Json MakeTestJob(const Json& data) {
   return {{"data", Json::parse(item.job().body())}};
 }
 
-// `held`: the job from the last `reserve`.
+Json AddPending(Client& client, const std::string& queue, const Json& data,
+                std::optional<PendingHandle>* pending) {
+  auto added = client.EnqueuePending(queue, data.dump());
+  if (!added.ok()) return ToAnswer(added.status());
+  return {{"id", pending->emplace(*std::move(added)).id()}};
+}
+
+// `held`: the job from the last `reserve`. `pending`: that from the last `pend`.
 Json Execute(Client& client, const std::string& queue, const Json& command,
-             std::optional<JobHandle>* held) {
+             std::optional<JobHandle>* held, std::optional<PendingHandle>* pending) {
   const std::string op = command["op"];
+  if (op == "pend") return AddPending(client, queue, command["data"], pending);
+  if (op == "commit" && pending->has_value()) return ToAnswer((*pending)->Release().status());
   if (op == "many") return AddMany(client, queue, command);
   if (op == "batch") return ViaGenericCall(AddBatch(client, queue, command));
   if (op == "schedule") return ViaGenericCall(PutSchedule(client, queue, command));
@@ -221,8 +230,9 @@ Verdict Surround(const WorkItem& item, const std::function<Verdict()>& next) {
 
 int Drive(Client& client, const std::string& queue) {
   std::optional<JobHandle> held;
+  std::optional<PendingHandle> pending;
   for (std::string line; std::getline(std::cin, line);) {
-    Print("answer", Execute(client, queue, Json::parse(line), &held));
+    Print("answer", Execute(client, queue, Json::parse(line), &held, &pending));
   }
   return 0;
 }
