@@ -263,8 +263,6 @@ test('misspellings and options of other libraries are refused, with advice', asy
     [update, { maxRate: { jobs: 3, per: 60 } }, /'per': use 'period'/],
     [update, { groupMaxRate: { jobs: 3, interval: 'minute' } }, /use 'period'/],
     [update, { maxRate: { jobs: 3, windowMs: 60_000 } }, /use 'period'/],
-    [update, { retryPolicy: { retries: 3 } }, /'retries': use 'maxAttempts'/],
-    [update, { retryPolicy: { maximumAttempts: 3 } }, /use 'maxAttempts'/],
     [update, { colour: 'red' }, /no option 'colour'/],
     [(o) => new Retry(o), { delai: 3 }, /did you mean 'delay'/],
     [(o) => hf.enqueue('q', 'welcome', {}, o), { delay: 1 }, /a job has no name/],
@@ -289,7 +287,6 @@ test('a rate has the period that its author meant', async (t) => {
     assert.deepEqual((await hf.getQueue('rated')).maxRate, { jobs: 10, period, burst: 1 });
   }
   assert.match(warn.mock.calls[0].arguments[0], /no option 'per', and takes it as 'period'/);
-  await hf.updateQueue('rated', { retryPolicy: { maxAttempts: 4, retries: 3 } });
 });
 
 test("BullMQ's (name, data) is refused, also if the data has fields like options", async () => {

@@ -49,19 +49,13 @@ export type Field =
 
 /** Other libraries' names. To ignore one would silently put the default in its place. */
 const PERIOD_NAMES = /^(per|every|unit|interval|(time)?_?window)(_?ms|_?s(ec(ond)?s?)?)?$/i;
-const ATTEMPTS_NAMES = /^(max(imum)?_?)?(attempts|(re)?tries)$/i;
 const ONE_SECOND = /^(1|1000|1000ms|(1 ?)?s(ec(ond)?)?)$/i;
-
-/** The entry of `given` that takes the place of `option`, which is not set. */
-function standIn(given: unknown, option: string, names: RegExp): [string, unknown] | undefined {
-  const set = Object.entries(given ?? {}).filter(([, value]) => (value ?? null) !== null);
-  return set.some(([key]) => key === option) ? undefined : set.find(([key]) => names.test(key));
-}
 
 /** Takes `per: '1m'` as the period. Throws for `per: 60`, whose unit is unknown. */
 function withPeriod(rate: RateLimit, name: string): RateLimit {
-  const [key, value] = standIn(rate, 'period', PERIOD_NAMES) ?? [];
-  if (key === undefined || rate.jobs === 0) return rate;
+  const set = Object.entries(rate ?? {}).filter(([, given]) => (given ?? null) !== null);
+  const [key, value] = set.find(([one]) => PERIOD_NAMES.test(one)) ?? [];
+  if (key === undefined || rate.jobs === 0 || set.some(([one]) => one === 'period')) return rate;
   if (typeof value === 'string' && /^(\d+(ms|[smhd]))+$/.test(value)) {
     warnOnce(`${name} has no option '${key}', and takes it as 'period'`);
     return { ...rate, [key]: undefined, period: value };
@@ -69,11 +63,6 @@ function withPeriod(rate: RateLimit, name: string): RateLimit {
   // Programs that meant the default have always worked.
   if (ONE_SECOND.test(String(value))) return rate;
   throw new TypeError(`${name} has no option '${key}': use 'period', with text such as '1m'`);
-}
-
-function checkAttempts(policy: unknown, name: string): void {
-  const [key] = standIn(policy, 'maxAttempts', ATTEMPTS_NAMES) ?? [];
-  if (key !== undefined) throw new TypeError(`${name} has no option '${key}': use 'maxAttempts'`);
 }
 
 /** @internal */
@@ -109,7 +98,6 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
     case 'text':
       return toText(value, name);
     case 'retry':
-      checkAttempts(value, name);
       return toPolicy(value as RetryPolicy);
     case 'rate':
       return toRate(value as RateLimit, name);
