@@ -53,7 +53,9 @@ const ONE_SECOND = /^(1|1000|1000ms|(1 ?)?s(ec(ond)?)?)$/i;
 
 /** Takes `per: '1m'` as the period. Throws for `per: 60`, whose unit is unknown. */
 function withPeriod(rate: RateLimit, name: string): RateLimit {
-  const set = Object.entries(rate ?? {}).filter(([, given]) => (given ?? null) !== null);
+  const set = Object.entries(Object(rate) as object).filter(
+    ([, given]) => (given ?? null) !== null,
+  );
   const [key, value] = set.find(([one]) => PERIOD_NAMES.test(one)) ?? [];
   if (key === undefined || rate.jobs === 0 || set.some(([one]) => one === 'period')) return rate;
   if (typeof value === 'string' && /^(\d+(ms|[smhd]))+$/.test(value)) {
