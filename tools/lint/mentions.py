@@ -23,7 +23,7 @@ _Patterns = tuple[re.Pattern[str], ...]
 _FOREIGN = {
     # Other programs and libraries.
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
-    "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
+    "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved", "real_asyncio",
     "keep-directory-symlink", "no-overwrite-dir",
     "strip-components", "cflags", "libs", "locked", "client/java/target", "Client::new",
     "client_max_body_size", "s3-no-check-bucket", "min-age", "ScaledObject",

@@ -12,8 +12,8 @@ from collections import abc
 from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from .._model._declared import unresolved
-from .._model._generics import is_alias, meaning
 from .._model._typed import is_model
+from .._model._typing._generics import is_alias, meaning
 
 _ALIASES_MAX = 100  # An alias can name itself.
 

@@ -19,9 +19,9 @@ from typing import Annotated, Any, Callable, Literal, get_args, get_origin
 from uuid import UUID
 
 from ._codecs import read_datetime
-from ._generics import UNIONS, hints_of, meaning, parents
-from ._iso_durations import read_duration
 from ._typed import is_model, is_record, to_data
+from ._typing._generics import UNIONS, hints_of, meaning, parents
+from ._typing._iso_durations import read_duration
 
 _NONE = type(None)
 _ERRORS_MAX = 5

@@ -6,11 +6,11 @@ import dataclasses
 from decimal import Decimal
 from typing import Any
 
-from ._alias_paths import path_of
 from ._codecs import PLAIN_JSON, Codec, TypedJson
 from ._declared import DataMismatch, as_declared
 from ._typed import is_model, is_record
 from ._typed_queue import TypedQueue
+from ._typing._alias_paths import path_of
 
 
 def codec_for(queue: object, codec: Codec) -> Codec:

@@ -14,9 +14,9 @@ from pathlib import PurePath
 from typing import Any
 from uuid import UUID
 
-from ._alias_paths import add_at_paths
-from ._iso_durations import write_duration
 from ._mappings import lost_contents
+from ._typing._alias_paths import add_at_paths
+from ._typing._iso_durations import write_duration
 
 
 def is_model(kind: type) -> bool:
