@@ -35,9 +35,9 @@ class SchedulesTest(WarningCase):
 
     def test_a_move_after_a_deletion_or_pause_is_quiet(self) -> None:
         for method in ("DeleteSchedule", "PauseSchedule"):
-            self.quiet(PUT, **schedule("reports", method, job=JOB))
+            self.quiet(PUT, **schedule("reports", method, job={"text": method}))
             self.quiet(f"Schedules/{method}", queue="reports", name=method)
-            self.quiet(PUT, **schedule("slow", method, job=JOB))
+            self.quiet(PUT, **schedule("slow", method, job={"text": method}))
 
     def test_tenants_share_a_name(self) -> None:
         for number, tenant in enumerate(("acme", "globex", "initech")):
