@@ -110,6 +110,40 @@ test('a message that the handler uses later buries nothing', async (t) => {
   );
 });
 
+test('a window of receives that keeps its losers gets every message', async (t) => {
+  const { hf, add, drain, end } = await startLab(t);
+  for (const receive of [RECEIVES.then, RECEIVES.awaited]) {
+    const queue = `race${++queues}`;
+    const id = await add(queue);
+    for (const word of 'xyz') await hf.send(id, 'a', word);
+    await drain({
+      async [queue](job) {
+        const open = (slot) => receive(job, 'a').then((word) => [slot, word]);
+        const [window, seen] = [[open(0), open(1)], []];
+        while (seen.length < 3) {
+          const [slot, word] = await Promise.race(window);
+          window[slot] = open(slot);
+          await job.step(word, () => word);
+          await job.sleep('1m');
+          seen.push(word);
+        }
+        return seen.sort().join('');
+      },
+    });
+    assert.equal(await end(id), 'xyz');
+  }
+});
+
+test('a plain receive after a dropped message buries the job', async (t) => {
+  const handler = async (job) => {
+    await Promise.race([inner(job, 'a'), job.timer('30m')]);
+    await job.sleep('20m');
+    return job.receive('a');
+  };
+  const [[, end]] = await play(t, { handler }, ['a1']);
+  assert.match(end, /^buried .*job\.first/);
+});
+
 test('a dropped message goes to a successor, and stops a restart', async (t) => {
   const { node, hf, drain, end } = await startLab(t);
   const [queue, seen] = [`race${++queues}`, []];

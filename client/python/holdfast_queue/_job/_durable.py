@@ -288,7 +288,7 @@ class Flow:
             return self.run.decode(wait.index)
         with self.run.lock:
             if type(wait) is Receive:
-                self._losers.check(wait)
+                self._losers.awaits(wait)
                 self.run.check("Handle.result")
             wait.enter()
             if is_ready := wait.position() is not None and scheduler.is_alone():

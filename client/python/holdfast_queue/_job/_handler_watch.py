@@ -147,7 +147,8 @@ class HandlerWatch:
 
     def note_task(self, task: asyncio.Task[Any], creator: FrameType) -> None:
         self._tasks[task] = (creator.f_code.co_filename, creator.f_lineno)
-        task.add_done_callback(self._forget)
+        kind = asyncio.Task if type(task) is WatchedTask else type(task)  # This is no await.
+        kind.add_done_callback(task, self._forget)
 
     def note_wait(self, queue: str) -> None:
         if self.handler is not None and self._share_slots(self._queue, queue):

@@ -67,7 +67,7 @@ class PatchesTest(PathCase):
     def test_old_code_can_neither_call_nor_return_nor_restart(self) -> None:
         self.begin(self.new)
         for old in (lambda job: job.call("part", "x").result(), str, lambda job: job.restart(1)):
-            self.node.advance(10)
+            self.node.advance(61)
             self.deploy(old)
         self.assertEqual(self.names("call"), [])
         why = [os.environ["HOLDFAST_BIN"], "why", str(self.root), "--endpoint", self.node.endpoint]
@@ -340,6 +340,26 @@ class LosersTest(PathCase):
     def test_a_return_leaves_the_message_to_a_successor(self) -> None:
         self.play(lambda job, loser: asyncio.sleep(0))
         self.assertEqual(self.runs["late"], 1)
+
+    def test_a_window_of_receives_is_buried_only_if_it_forgets_its_losers(self) -> None:
+        async def root(job: Job) -> None:
+            tasks = {asyncio.ensure_future(job.receive("m")) for _ in range(2)}
+            for _ in range(3):
+                done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+                first = min(done, key=lambda task: task.result())
+                kept = (rest | done) - {first} if job.data else set()
+                tasks = {*kept, asyncio.ensure_future(job.receive("m"))}
+                await self.step(job, first.result())
+            for task in tasks:
+                task.cancel()
+
+        for keeps in (True, False):
+            self.root = self.hf.enqueue("root", keeps)
+            for word in "abc":
+                self.hf.send(self.root, name="m", data=word)
+            self.deploy(root)
+        self.assertEqual(self.runs, {"a": 2, "b": 1, "c": 1})
+        self.assertIn("Cancel the losers", self.failure())
 
     def test_a_loser_that_is_read_later_has_received_its_message(self) -> None:
         async def polls(job: Job, loser: Any) -> Any:

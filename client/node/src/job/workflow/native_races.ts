@@ -2,15 +2,17 @@
 //
 //   the race had                a later message
 //   the receive itself          stays for the next receive of its name
-//   a promise chained to it     goes to a newer receive if one waits. Otherwise as below
+//   a promise chained to it     goes to a newer receive in a later race. Otherwise as below
 //   a promise that hides it     reaches the loser, whose code runs
 //
 // A message is *dropped* if that code starts nothing, and makes the loser resolve with a value that
 // nobody awaits. The code may have changed variables, so the message cannot be passed on. The job is
-// buried at the next receive of that name, or at a restart. At a return, the message is unread.
+// buried at a restart, and when it relies on a newer receive of that name: it races again without
+// the loser, waits only for messages, or acts on a later one. At a return, the message is unread.
 
 import { StepKind } from '../../generated/holdfast/v1/job';
 import { Bury } from '../../model/verdicts';
+import { First } from './first';
 import { PASSED_ON } from './fold';
 import { textRow } from './history';
 import { type Inbox, Receive } from './inbox';
@@ -19,6 +21,7 @@ import type { Run } from './run';
 import type { Wait } from './wait';
 
 export class NativeRaces {
+  latestRace = 0;
   private readonly passed = new Set<number>();
   private readonly dropped = new Map<Receive, Loser>();
   /** Its message began this turn. Undefined: another result did, or the handler has reacted. */
@@ -37,7 +40,11 @@ export class NativeRaces {
 
   /** The handler has created `wait`. */
   wentOn(wait: Wait): void {
+    const { current } = this;
     this.acted();
+    const isOvertaken = ({ message }: Receive, { lostAt }: Loser): boolean =>
+      current?.message === message && current.serial > lostAt;
+    this.buryIf(isOvertaken, !this.run.history.steps.has(wait.name));
     if (!(wait instanceof Receive)) return;
     const { job, turns } = this.run;
     turns.schedule();
@@ -61,12 +68,16 @@ export class NativeRaces {
 
   turnEnded(): void {
     this.current = undefined;
-    if (this.run.isOver) return;
-    for (const [receive, loser] of this.dropped) {
-      if (loser.isAbandoned && !this.isReplaced(receive, loser)) continue;
-      this.dropped.delete(receive);
-      if (loser.isAbandoned && this.isNew(receive)) this.bury(receive);
-    }
+    this.buryIf((receive, loser) => this.isLeftOut(receive, loser));
+  }
+
+  /** The run is about to be suspended. */
+  blockedOn(waits: ReadonlySet<Wait>): void {
+    const isForMessage = (wait: Wait): boolean =>
+      First.leavesOf(wait).some((leaf) => leaf instanceof Receive);
+    this.buryIf(
+      (receive, loser) => this.isReplaced(receive, loser) && [...waits].every(isForMessage),
+    );
   }
 
   /** For a handler that has returned, or has asked for a restart. */
@@ -86,10 +97,24 @@ export class NativeRaces {
     this.current = this.endRun = undefined;
   }
 
+  /** `isNewGround`: no earlier run has gone on from this point. */
+  private buryIf(isLost: (receive: Receive, loser: Loser) => boolean, isNewGround = true): void {
+    for (const [receive, loser] of this.dropped) {
+      if (loser.isAbandoned && (this.run.isOver || !isLost(receive, loser))) continue;
+      this.dropped.delete(receive);
+      if (loser.isAbandoned && isNewGround && this.isNew(receive)) this.bury(receive);
+    }
+  }
+
+  /** Whether the handler has replaced the loser, and has begun a race without it. */
+  private isLeftOut(receive: Receive, loser: Loser): boolean {
+    return this.latestRace > loser.races && this.isReplaced(receive, loser);
+  }
+
   private stepsAside(receive: Receive): boolean {
     const { lostChain, waiters } = receive;
     if (!lostChain?.isAbandoned) return receive.isAbandoned;
-    return waiters?.length === 1 && this.isReplaced(receive, lostChain);
+    return waiters?.length === 1 && this.isLeftOut(receive, lostChain);
   }
 
   /** Whether the handler waits in a receive of the same name that it began after the race. */

@@ -11,6 +11,8 @@ export interface Loser {
   readonly lostAt: number;
   /** False once the handler has awaited it again, or has chained something to it. */
   isAbandoned: boolean;
+  /** How many races the process had begun when its own ended. */
+  readonly races: number;
   onUse?: () => void;
 }
 
@@ -23,6 +25,7 @@ interface Source {
 export const sources = new WeakMap<object, Source>();
 const losers = new WeakMap<object, Loser>();
 let runs = 0;
+let races = 0;
 let isWrapped: boolean | undefined;
 
 export function noteUse(promise: object): void {
@@ -43,7 +46,7 @@ const WATCHED = Object.create(Promise.prototype, {
 }) as object;
 
 function lose(entrant: object): Loser {
-  const loser = { lostAt: latestSerial(), isAbandoned: true };
+  const loser = { lostAt: latestSerial(), isAbandoned: true, races };
   losers.set(entrant, loser);
   if (types.isPromise(entrant) && Object.getPrototypeOf(entrant) === Promise.prototype)
     Reflect.setPrototypeOf(entrant, WATCHED);
@@ -92,6 +95,7 @@ function wrap(name: 'race' | 'any'): boolean {
       }
       const result = original.call(Promise, each());
       watch(entrants, promises, name === 'race');
+      Turns.holder?.onRace(++races);
       return result;
     },
   });

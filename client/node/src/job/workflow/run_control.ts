@@ -52,6 +52,7 @@ export class RunControl implements HandleOwner {
       onIdle: () => this.idle(),
       onTurnEnd: () => this.races.turnEnded(),
       onDroppedValue: (loser) => this.races.droppedValue(loser),
+      onRace: (race) => (this.races.latestRace = race),
     });
     this.run = new Run(job, keeper, turns);
     this.outgoing = new Outgoing(this.run);
@@ -309,6 +310,7 @@ export class RunControl implements HandleOwner {
     for (const wait of blocked) if (!this.isWanted(wait)) this.forget(wait);
     if (this.hasReturned && !run.isOver) outgoing.dropLosers();
     if (this.steps.isBusy) return this.steps.advance();
+    this.races.blockedOn(blocked);
     this.steps.stopPolling();
     if (
       !run.isOver &&

@@ -25,6 +25,8 @@ export interface TurnListener {
   onTurnEnd(): void;
   /** The loser of a native race has resolved in this turn, with a value that nobody awaits. */
   onDroppedValue(loser: Loser): void;
+  /** The handler has begun a native race. The numbers rise. */
+  onRace(race: number): void;
 }
 
 export class Turns {
