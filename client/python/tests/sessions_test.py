@@ -83,6 +83,36 @@ class SessionTest(SessionCase):
         self.assertIn("closed without a commit", logs.output[0])
         self.expect_jobs([])
 
+    def test_a_commit_that_bypasses_the_session_keeps_its_job(self) -> None:
+        for number, commit in enumerate(
+            (lambda one: one.execute(text("COMMIT")), lambda one: one.get_transaction().commit())
+        ):
+            with self.assertLogs("holdfast_queue"), self.maker() as session:
+                session.add(User(id=number))
+                session.flush()
+                self.add(number, session)
+                commit(session.connection())
+        self.assertEqual(self.session.query(User).count(), 2)
+        self.expect_jobs([], pending=2)
+
+    def test_another_connections_autocommit_releases_nothing(self) -> None:
+        self.add("first")
+        self.session.rollback()
+        self.add("undone")
+        with self.engine.connect() as other:
+            other.execution_options(isolation_level="AUTOCOMMIT").execute(text("SELECT 1"))
+        self.session.rollback()
+        self.expect_jobs([])
+
+    def test_a_job_shares_the_fate_of_a_first_savepoint(self) -> None:
+        self.add("first")
+        self.session.rollback()
+        with self.session.begin_nested():
+            self.session.add(User(id=1))
+            self.add(1)
+        self.session.rollback()
+        self.expect_jobs([user.id for user in self.session.query(User)])
+
     def test_a_change_under_autocommit_keeps_its_job(self) -> None:
         engine = self.engine.execution_options(isolation_level="AUTOCOMMIT")
         for number, (bind, end) in enumerate(

@@ -1,5 +1,6 @@
 """No state passes from one task to the next on the same thread or in the same child process."""
 
+import sqlite3
 import unittest
 from types import SimpleNamespace
 
@@ -29,6 +30,13 @@ class DriverTest(unittest.TestCase):
                                      in_atomic_block=False, settings_dict={"AUTOCOMMIT": True})
         self.assertFalse(_isolation.is_in_manual_transaction(connection))
         self.assertFalse(_isolation._is_in_transaction(connection))
+
+    def test_a_closed_driver_is_in_no_transaction(self) -> None:
+        (driver := sqlite3.connect(":memory:")).close()
+        connection = SimpleNamespace(connection=driver, vendor="sqlite", autocommit=True,
+                                     Database=sqlite3, settings_dict={"AUTOCOMMIT": True})
+        self.assertFalse(_isolation._is_in_transaction(connection))
+        self.assertIsNone(connection.connection)
 
 
 class IsolationTest(WorkerTest):

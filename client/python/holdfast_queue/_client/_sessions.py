@@ -1,10 +1,10 @@
 """Keeps jobs pending until their SQLAlchemy session commits. It uses only public events.
 
 A session's events do not say whether a transaction that ends without after_commit has sent its
-COMMIT. The engine's events do, but they name no session. So a context variable leads from a COMMIT
-to the transaction that has sent it.
+COMMIT. The engine's events do, and _session_connections.py leads from them to the session. For a
+transaction that began before the first enqueue, a context variable stands in.
 
-Only this module imports SQLAlchemy, and the clients import it when they get a session.
+This module imports SQLAlchemy, so the clients import it only when they get a session.
 """
 
 from __future__ import annotations
@@ -24,8 +24,10 @@ from sqlalchemy.exc import DBAPIError, MissingGreenlet
 from sqlalchemy.orm import Session, scoped_session
 from sqlalchemy.util import await_only
 
+from .._job._writes import may_commit
 from .._model._checks import wrong_type
 from .._transport._pending_jobs import CANCEL, RELEASE
+from . import _session_connections as connections
 from ._commit_errors import hides_outcome
 from ._pending import AsyncPendingJob, PendingJob, abandon, settle
 
@@ -39,8 +41,6 @@ _lock = threading.Lock()  # for adding the listeners of engines
 _used_here: ContextVar[tuple[weakref.ref[_Transaction], ...]] = ContextVar(
     "holdfast_transactions", default=()
 )
-# The engine of the last rollback, if that has undone nothing because of autocommit.
-_autocommitted: ContextVar[Any] = ContextVar("holdfast_autocommitted", default=None)
 
 
 class Place:
@@ -72,6 +72,7 @@ class _Transaction:
         self.places: list[Place] = []
         self.is_async = False
         self.is_committed = False
+        self.autocommits = False
         self.is_rolled_back = False
         self.commits = 0  # those that were sent, and that no database has rejected
         self.committing: Any = None  # the connection of the last one
@@ -100,6 +101,8 @@ def reserve_place(given: Any, queue: str) -> Place:
     session = outer.sync_session if _is_named(outer, "AsyncSession") else outer
     if not isinstance(session, Session):
         raise wrong_type("session", given, "a Session or AsyncSession of SQLAlchemy")
+    with _lock:
+        _listen_to_engines()
     if not session.in_transaction():
         if not getattr(session, "autobegin", True):
             raise RuntimeError("the session has no transaction; call its begin() first")
@@ -110,6 +113,8 @@ def reserve_place(given: Any, queue: str) -> Place:
             "error, roll it back. In an after_commit listener, enqueue without the session"
         )
     _listen(session)
+    if isinstance(session.bind, Connection):
+        connections.note(session, session.bind)
     root, transaction = session.get_transaction(), session.info.get(_KEY)
     if transaction is None or transaction.root is not root:
         transaction = session.info[_KEY] = _Transaction(root)
@@ -130,8 +135,6 @@ def _is_named(value: object, name: str) -> bool:
 
 def _listen(session: Any) -> None:
     """Listeners stay, because SQLAlchemy cannot remove one while it calls them."""
-    with _lock:
-        _listen_to_engines()
     if _KEY not in session.info:
         session.info[_KEY] = None
         event.listen(session, "before_commit", _before_commit, insert=True)
@@ -146,10 +149,20 @@ def _listen_to_engines() -> None:
     event.listen(Engine, "commit_twophase", _on_commit)
     event.listen(Engine, "handle_error", _on_error)
     event.listen(Engine, "rollback", _on_rollback)
+    event.listen(Engine, "before_cursor_execute", _on_statement)
+    connections.listen()
 
 
 def _open_here() -> list[_Transaction]:
     return [one for ref in _used_here.get() if (one := ref()) is not None and one.places]
+
+
+def _users_of(connection: Any) -> list[_Transaction]:
+    """In case of doubt, it names too many, so that no committed change lacks its job."""
+    if (session := connections.session_of(connection)) is None:
+        return [one for one in _open_here() if not connections.is_known(one.root)]
+    transaction = session.info.get(_KEY)
+    return [transaction] if transaction and transaction.places else []
 
 
 def _before_commit(session: Any) -> None:
@@ -158,9 +171,10 @@ def _before_commit(session: Any) -> None:
 
 
 def _on_commit(connection: Any, *_: Any) -> None:
-    for transaction in _open_here():
-        if transaction.root.is_active or transaction.is_rolled_back:
-            continue  # Another session is committing.
+    """The program may also commit a session's connection without the session."""
+    for transaction in _users_of(connection):
+        if transaction.is_rolled_back:
+            continue
         if _has_failed(connection):
             transaction.is_aborted = True
         else:
@@ -176,22 +190,18 @@ def _has_failed(connection: Any) -> bool:
     return getattr(info, "transaction_status", None) == _POSTGRES_IN_ERROR
 
 
+def _on_statement(connection: Any, _: Any, statement: str, *__: Any) -> None:
+    if _users_of(connection) and may_commit(statement, connection.dialect.name):
+        _on_commit(connection)
+
+
 def _on_rollback(connection: Any) -> None:
-    _autocommitted.set(None)
-    if connection.invalidated:
-        return
-    driver = connection.connection.dbapi_connection
-    if connection.dialect.name == "sqlite":  # A program may also send BEGIN by itself.
-        has_begun = getattr(connection.connection.driver_connection, "in_transaction", True)
-        autocommits = getattr(driver, "isolation_level", "") is None and not has_begun
-    else:
-        ask = getattr(driver, "get_autocommit", None)  # MySQL's drivers
-        autocommits = ask() if ask else getattr(driver, "autocommit", None) is True
-    _autocommitted.set(connection.engine if autocommits else None)
+    for transaction in _users_of(connection):
+        transaction.autocommits |= connections.has_committed(connection)
 
 
 def _on_error(context: Any) -> None:
-    for transaction in _open_here():
+    for transaction in [] if context.connection is None else _users_of(context.connection):
         if transaction.committing is None or transaction.committing is not context.connection:
             continue
         transaction.committing = None
@@ -204,8 +214,13 @@ def _on_error(context: Any) -> None:
 
 def _after_commit(session: Any) -> None:
     """SQLAlchemy also calls it for a savepoint."""
-    if (transaction := session.info.get(_KEY)) and not session.in_nested_transaction():
+    if not (transaction := session.info.get(_KEY)):
+        return
+    if not session.in_nested_transaction():
         transaction.is_committed = True
+    elif any(map(connections.has_left_transaction, connections.connections_of(session))):
+        places, transaction.places = transaction.places, []
+        transaction.end(RELEASE, places)
 
 
 def _after_rollback(session: Any) -> None:
@@ -229,7 +244,10 @@ def _after_end(session: Any, ended: Any) -> None:
     places, transaction.places = transaction.places, []
     if transaction.is_aborted and not transaction.commits:
         transaction.end(CANCEL, places, "is cancelled, because its transaction had failed")
-    elif transaction.is_committed or _has_autocommitted(session):
+    elif transaction.is_committed and _outlives(session):
+        why = "runs now, although its session's outer transaction has not committed"
+        transaction.end(RELEASE, places, why)
+    elif transaction.is_committed or transaction.autocommits:
         transaction.end(RELEASE, places)
     elif transaction.commits or (_outlives(session) and not transaction.is_rolled_back):
         # The database may still be committing, so a release could come too early.
@@ -237,13 +255,11 @@ def _after_end(session: Any, ended: Any) -> None:
     elif transaction.is_rolled_back:
         transaction.end(CANCEL, places)
     else:
-        transaction.end(CANCEL, places, "is cancelled, because its session closed without a commit")
-
-
-def _has_autocommitted(session: Any) -> bool:
-    """Whether the session's changes stay, although it has just rolled back or closed."""
-    engine = _autocommitted.get()
-    return engine is not None and engine is getattr(session.bind, "engine", None)
+        why = (
+            "is cancelled, because its session closed without a commit after the enqueue. "
+            "Enqueue before the commit, or without the session"
+        )
+        transaction.end(CANCEL, places, why)
 
 
 def _outlives(session: Any) -> bool:

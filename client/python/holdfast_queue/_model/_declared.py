@@ -229,12 +229,20 @@ def _record(value: Any, kind: Any, path: str) -> Any:
     fields = _fields(value, kind, required, path)
     later = {f.name: fields.pop(f.name) for f in declared if not f.init and f.name in fields}
     try:
-        record = base(**fields)
+        record = base(**{_parameter(base, name): part for name, part in fields.items()})
     except (ValueError, TypeError) as error:
         raise DataMismatch(f"{path} is not a valid {base.__name__}: {error}") from error
     for name, part in later.items():
         object.__setattr__(record, name, part)
     return record
+
+
+def _parameter(kind: Any, name: str) -> str:
+    """A dataclass of Pydantic takes a field only by its alias."""
+    field = getattr(kind, "__pydantic_fields__", {}).get(name)
+    by_alias = getattr(kind, "__pydantic_config__", {}).get("validate_by_alias", True)
+    alias = getattr(field, "validation_alias", None) if by_alias else None
+    return next((one for one in getattr(alias, "choices", [alias]) if isinstance(one, str)), name)
 
 
 def _model(value: Any, kind: Any, path: str) -> Any:

@@ -46,6 +46,12 @@ def _fields(record: Any) -> dict[str, Any]:
     return {one.name: getattr(record, one.name, None) for one in dataclasses.fields(record)}
 
 
+def _are_related(sent: type, read: type) -> bool:
+    """The instance of a generic model has its own class, but shares its origin's name."""
+    names = [kind.__name__.partition("[")[0] for kind in (sent, read)]
+    return issubclass(sent, read) or issubclass(read, sent) or names[0] == names[1]
+
+
 def _check_fields(sent: Any, read: Any, path: str, *, compares: bool = False) -> None:
     """compares: also checks the values in records, which a validator may convert or hash twice."""
     # A dict for a model is left to the model, which may read any key through an alias.
@@ -66,6 +72,11 @@ def _check_fields(sent: Any, read: Any, path: str, *, compares: bool = False) ->
                     "AliasPath; set populate_by_name in the model's config"
                 )
             _check_fields(part, kept[name], f"{path}.{name}", compares=compares and is_sent_as_is)
+        if path != "data" and not is_dict and not _are_related(type(sent), type(read)):
+            raise DataMismatch(
+                f"{path} would arrive as {type(read).__name__} instead of {type(sent).__name__}; "
+                "give each class of the union a field that tells it apart"
+            )
     elif is_dict and isinstance(read, dict) and len(sent) == len(read):
         for (key, part), got in zip(sent.items(), read.values()):
             _check_fields(part, got, f"{path}[{key!r:.80}]")

@@ -39,6 +39,9 @@ def to_data(value: Any, *, tagged: bool) -> Any:
     if isinstance(value, enum.Enum):
         return to_data(value.value, tagged=tagged)
     if is_model(type(value)):
+        # A commit expires the attributes of a SQLModel row, and a dump would leave them out.
+        for name in type(value).model_fields.keys() - vars(value).keys():
+            getattr(value, name, None)
         return _readable(value, value.model_dump(mode="json", by_alias=True, round_trip=True))
     if is_record(value):
         value = {one.name: getattr(value, one.name) for one in dataclasses.fields(value)}

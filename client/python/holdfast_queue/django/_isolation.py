@@ -123,13 +123,23 @@ def is_in_manual_transaction(connection: Any) -> bool:
     return bool(state) if isinstance(state, int) else not connection.autocommit
 
 
+def _is_sqlite_in_transaction(connection: Any) -> bool:
+    if connection.vendor != "sqlite" or connection.connection is None:
+        return False
+    try:
+        return bool(connection.connection.in_transaction)
+    except connection.Database.ProgrammingError:  # The task has closed the driver's connection.
+        connection.connection = None
+        return False
+
+
 def _is_in_transaction(connection: Any) -> bool:
     """After a BEGIN in raw SQL, only the driver knows of the transaction."""
     driver = connection.connection
     return driver is not None and bool(
         connection.autocommit != connection.settings_dict["AUTOCOMMIT"]
         or _postgres_status(driver) != _IDLE
-        or (connection.vendor == "sqlite" and driver.in_transaction)
+        or _is_sqlite_in_transaction(connection)
     )
 
 
@@ -145,7 +155,7 @@ def _loses_changes(connection: Any) -> bool:
     try:
         if _postgres_status(driver) in (_IN_TRANSACTION, _IN_FAILED_TRANSACTION):
             return ask("SELECT txid_current_if_assigned()") is not None
-        if connection.vendor == "sqlite" and driver is not None and driver.in_transaction:
+        if _is_sqlite_in_transaction(connection):
             schema = ask("PRAGMA schema_version")
             connection.rollback()
             return bool(driver.total_changes or schema != ask("PRAGMA schema_version"))

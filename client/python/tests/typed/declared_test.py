@@ -140,6 +140,10 @@ class DeclaredTest(unittest.TestCase):
         holder = pydantic.create_model("Holder", it=(Model, ...))
         field = pydantic.Field(None, validation_alias=pydantic.AliasPath("user", "id"))
         hidden = pydantic.create_model("Hidden", user=(Optional[int], field))
+        charge, refund = (
+            pydantic.create_model(name, id=(int, ...)) for name in ("Charge", "Refund")
+        )
+        either = pydantic.create_model("Either", it=(Union[charge, refund], ...))
         for kind, value, message in [
             (Box[int], Box("5"), "data.it must be int, not str"),
             (Opened, Opened(datetime(2027, 1, 5)), "data.day "),
@@ -150,10 +154,34 @@ class DeclaredTest(unittest.TestCase):
             (dict[str, Box[Opened]], {"a": Box(Tree(DAY))}, r"data\['a'\].it.parts would be"),
             (holder, holder(it=longer(ID=ID)), "data.it.note would be lost"),
             (hidden, hidden(user={"id": 7}), "data.user would be lost"),
+            (either, either(it=refund(id=1)), "data.it would arrive as Charge"),
         ]:
             for codec in (PLAIN_JSON, TypedJson()):
                 with self.subTest(message), self.assertRaisesRegex(DataMismatch, message):
                     codec_for(TypedQueue("q", kind), codec).encode(value)
+
+    def test_a_pydantic_dataclass_keeps_a_field_with_an_alias(self) -> None:
+        @pydantic.dataclasses.dataclass
+        class Aliased:
+            uid: int = pydantic.Field(0, alias="userId")
+
+        codec = codec_for(TypedQueue("q", Aliased), PLAIN_JSON)
+        self.assertEqual(codec.decode(codec.encode(Aliased(userId=5))).uid, 5)
+
+    def test_a_model_loads_its_expired_fields(self) -> None:
+        class Row(pydantic.BaseModel):
+            amount: int = 0
+
+            def __getattr__(self, name: str) -> Any:  # as SQLModel does after a commit
+                return (
+                    vars(self).setdefault(name, 99)
+                    if name == "amount"
+                    else super().__getattr__(name)
+                )
+
+        row = Row(amount=99)
+        vars(row).clear()
+        self.assertEqual(PLAIN_JSON.decode(PLAIN_JSON.encode(row)), {"amount": 99})
 
     def test_a_plain_queue_warns_of_a_field_that_its_own_key_hides(self) -> None:
         field = pydantic.Field(None, validation_alias=pydantic.AliasPath("user", "id"))
