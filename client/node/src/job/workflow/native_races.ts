@@ -47,6 +47,7 @@ export class NativeRaces {
     this.buryIf(isOvertaken, !this.run.history.steps.has(wait.name));
     if (!(wait instanceof Receive)) return;
     const { job, turns } = this.run;
+    turns.goesAlone = true;
     turns.schedule();
     if (!wrapRaces()) job.logWarning('runtime_probe_failed', 'Promise.race cannot be watched.');
     const [first] = this.inbox.lineOf(wait.message).receives;

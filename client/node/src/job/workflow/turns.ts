@@ -1,6 +1,6 @@
 // Passes results to a handler in the order of its history, one in each turn. A turn lasts until
-// the microtask queue is empty, so every branch has then run as far as it can. The runs of a process
-// take their turns one at a time, so the code that runs in a turn belongs to its holder.
+// the microtask queue is empty, so every branch has then run as far as it can. A run with receives
+// takes its turns alone, so the code that runs in such a turn belongs to its holder.
 
 import type { Loser } from './race_watch';
 import { type Position, type Wait, compare } from './wait';
@@ -31,14 +31,19 @@ export interface TurnListener {
 
 export class Turns {
   static holder: TurnListener | undefined;
-  private static readonly line = new Set<Turns>();
+  /** Those that take their turns alone alternate with all the others, which share one. */
+  private static readonly alone: Turns[] = [];
+  private static readonly together: Turns[] = [];
+  private static wasAlone = false;
   private static isScheduled = false;
 
+  goesAlone = false;
   /** The awaited ones without a result. */
   readonly blocked = new Set<Wait>();
   private readonly ready: Ready[] = [];
   private isSorted = true;
   private isStale = false;
+  private isInLine = false;
 
   constructor(private readonly listener: TurnListener) {}
 
@@ -49,18 +54,20 @@ export class Turns {
 
   /** A tick that a microtask requests runs after all other microtasks. */
   private static scheduleNext(): void {
-    if (Turns.isScheduled || Turns.line.size === 0) return;
+    if (Turns.isScheduled || Turns.alone.length + Turns.together.length === 0) return;
     Turns.isScheduled = true;
     void RESOLVED.then(() => nextTick(() => Turns.takeNext()));
   }
 
   private static takeNext(): void {
-    const [next] = Turns.line;
     Turns.holder = undefined;
     Turns.isScheduled = false;
+    Turns.wasAlone = Turns.alone.length > 0 && !(Turns.wasAlone && Turns.together.length > 0);
+    const batch = (Turns.wasAlone ? Turns.alone.splice(0, 1) : Turns.together.splice(0)).reverse();
     try {
-      next?.takeTurn();
+      while (batch.length > 0) batch.pop()?.takeTurn();
     } finally {
+      Turns.together.push(...batch); // after an exception
       Turns.scheduleNext();
     }
   }
@@ -79,12 +86,15 @@ export class Turns {
 
   /** Ensures that another turn follows. */
   schedule(): void {
-    Turns.line.add(this);
+    if (this.isInLine) return;
+    this.isInLine = true;
+    (this.goesAlone ? Turns.alone : Turns.together).push(this);
     Turns.scheduleNext();
   }
 
   private takeTurn(): void {
-    Turns.line.delete(this);
+    this.isInLine = false;
+    if (this.goesAlone && !Turns.wasAlone) return this.schedule();
     this.listener.onTurnEnd();
     if (this.isStale) {
       const waits = [...this.ready.splice(0).map(({ wait }) => wait), ...this.blocked];
@@ -96,7 +106,7 @@ export class Turns {
     this.isSorted = true;
     const next = this.ready.shift();
     if (next === undefined) return this.listener.onIdle();
-    Turns.holder = this.listener;
+    if (this.goesAlone) Turns.holder = this.listener;
     this.listener.release(next.wait);
     this.schedule();
   }
