@@ -14,7 +14,8 @@ from tests.clients.hanging_name import HangingName
 from tests.clients.programs import Program
 
 MOVE_S = 5
-MOVE_BY_KEEPALIVE_S = 20
+# C++ waits for its keepalive. Debian's grpcio gives each hung address 2 s, on two connections.
+SLOWER_MOVES_S = {"cpp": 20, "python": 12}
 PENDING_RENEWAL_S = 15
 ENQUEUES = 30  # enough to open an EnqueueStream
 

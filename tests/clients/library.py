@@ -34,7 +34,7 @@ def _check_part(part: str, holdfast: str, language: str, command: Sequence[str],
             features.check(running)
             values.check(running)
 
-    move_s = addresses.MOVE_BY_KEEPALIVE_S if language == "cpp" else addresses.MOVE_S
+    move_s = addresses.SLOWER_MOVES_S.get(language, addresses.MOVE_S)
     checks = {
         "features": check_features,
         "abilities": lambda: abilities.check(holdfast, language, command),
