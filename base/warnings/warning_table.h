@@ -445,8 +445,8 @@ inline constexpr WarningKind kWarnStepTransactionUnclear = {
     "the transaction inside the step."};
 inline constexpr WarningKind kWarnOutboxOutsideTransaction = {
     "outbox_outside_transaction", "0.4.0", false, true,
-    "A TypeORM DataSource writes the outbox row on its own connection, so the job "
-    "survives a rollback. Pass the manager that transaction() gives to its callback."};
+    "This object writes the outbox row on its own connection, so the job survives a "
+    "rollback. Pass the argument of the transaction's callback."};
 
 inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,

@@ -354,8 +354,8 @@ var (
 			" its writes may be lost. Otherwise its other effects may repeat. Begin and end " +
 			"the transaction inside the step."}
 	OutboxOutsideTransaction = Kind{"outbox_outside_transaction", false, true,
-		"A TypeORM DataSource writes the outbox row on its own connection, so the job " +
-			"survives a rollback. Pass the manager that transaction() gives to its callback."}
+		"This object writes the outbox row on its own connection, so the job survives a " +
+			"rollback. Pass the argument of the transaction's callback."}
 )
 
 // Kinds lists all rows.

@@ -628,8 +628,8 @@ export const WARNING_KINDS = {
   outbox_outside_transaction: {
     fromServer: false,
     rejectable: true,
-    text: "A TypeORM DataSource writes the outbox row on its own connection, so the job " +
-      "survives a rollback. Pass the manager that transaction() gives to its callback.",
+    text: "This object writes the outbox row on its own connection, so the job survives a " +
+      "rollback. Pass the argument of the transaction's callback.",
   },
 };
 

@@ -447,6 +447,6 @@ WARNING_KINDS = {
         "the transaction inside the step."),
     "outbox_outside_transaction": WarningKind(
         False, True,
-        "A TypeORM DataSource writes the outbox row on its own connection, so the job "
-        "survives a rollback. Pass the manager that transaction() gives to its callback."),
+        "This object writes the outbox row on its own connection, so the job survives a "
+        "rollback. Pass the argument of the transaction's callback."),
 }

@@ -345,8 +345,8 @@ enum WarningKind {
           + " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
           + "the transaction inside the step."),
   OUTBOX_OUTSIDE_TRANSACTION("outbox_outside_transaction", false, true,
-      "A TypeORM DataSource writes the outbox row on its own connection, so the job "
-          + "survives a rollback. Pass the manager that transaction() gives to its callback."),
+      "This object writes the outbox row on its own connection, so the job survives a "
+          + "rollback. Pass the argument of the transaction's callback."),
   ;
 
   final String code;
