@@ -13,9 +13,9 @@ from tests.clients import outages, stage
 from tests.clients.hanging_name import HangingName
 from tests.clients.programs import Program
 
-MOVE_S = 5
-# C++ waits for its keepalive. Debian's grpcio gives each hung address 2 s, on two connections.
-SLOWER_MOVES_S = {"cpp": 20, "python": 12}
+MOVE_S = 12  # less than the 14 s after which a keepalive ends the connection
+SLOWER_MOVES_S = {"cpp": 20}  # It waits for that keepalive.
+START_S = 30  # A JVM loads much of gRPC only after its first connection, beside other new JVMs.
 PENDING_RENEWAL_S = 15
 ENQUEUES = 30  # enough to open an EnqueueStream
 
@@ -39,12 +39,13 @@ class Scene(outages.Scene):
         return program
 
     def ask(self, driver: Program, op: str, **fields: object) -> stage.Json:
-        """The time limit begins with the first connection, because a runtime may start slowly."""
+        """The time limit begins with the first connection."""
         answers = len(driver.events)
         driver.write({"op": op, **fields})
         self.wait(lambda: self.host.hung or len(driver.events) > answers, "the first connection")
         begin = time.monotonic()
-        self.wait(lambda: len(driver.events) > answers, f"the answer to {op}", self.move_s)
+        self.wait(lambda: len(driver.events) > answers, f"the answer to {op}",
+                  self.move_s + (0 if answers else START_S))
         self.recoveries_s.append(max(0, driver.events[-1]["at"] - begin))
         return stage.accepted(driver.events[-1])
 
@@ -89,7 +90,7 @@ def worker(scene: Scene) -> None:
 
     scene.wait(lambda: scene.host.hung, "the first connection")
     scene.add(["ok"])
-    scene.wait(lambda: scene.done() == 1, "the first job", scene.move_s)
+    scene.wait(lambda: scene.done() == 1, "the first job", scene.move_s + START_S)
     release = scene.hold(program, "ok")
     outlast_lease()
     scene.freeze()
