@@ -62,6 +62,7 @@ SETTLE_S = 5.0
 _CLOSING_S = 5.0  # from a SIGTERM to close()
 _UNREAD_STEPS_DELAY_S = 5.0
 _OVERTIME_STEP_S = 1.0
+_OVERTIME_REMINDER_S = 60
 # Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it.
 _BLOCKED_MAX = 100_000
 
@@ -362,6 +363,8 @@ class Engine:
             if run.job.key not in self._running or (limit and run.overtime > limit):
                 return False
             run.timer = self._leases.call_later(_OVERTIME_STEP_S, lambda: self._abandon(run))
+        if run.overtime % _OVERTIME_REMINDER_S == _OVERTIME_STEP_S:
+            log.warning("%r is cancelled, but its cleanup waits for a running step", run.job)
         return True
 
     def _abandon(self, run: Run) -> None:
@@ -382,7 +385,7 @@ class Engine:
         message = (
             f"the handler of {job!r} is stuck: it did not stop within "
             f"{describe(self._options.grace)}. Abandoned handlers: {count}, usable slots: {slots}. "
-            "With processes=True, the worker kills such handlers"
+            "With processes=True, or Django's --processes, the worker kills such handlers"
         )
         self.tell(Event("stuck", message, job=job))
         if slots == 0:

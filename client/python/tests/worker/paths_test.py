@@ -16,7 +16,7 @@ from datetime import timedelta
 from typing import Any
 from unittest import mock
 
-from node_case import PATIENCE_S, main
+from node_case import PATIENCE_S, main, wait_until
 from replay_test import Declined, StepCase, bare_retry
 from warnings_case import Logged
 
@@ -418,7 +418,7 @@ class OrdinaryCodeTest(PathCase):
             def create() -> None:
                 self.hf.cancel_job(job.id)
                 job.cancelled.wait(PATIENCE_S)
-                time.sleep(0.7)
+                wait_until(lambda: "its cleanup waits for" in "".join(logs.output))
                 self.runs[self.hf.get_job(job.id).state] += 1
 
             job.on_abort("part", "cleanup")
@@ -427,7 +427,8 @@ class OrdinaryCodeTest(PathCase):
         self.hf.enqueue("root", 0)
         worker = self.worker({"root": root, "part": self.part})
         worker.options = dataclasses.replace(worker.options, grace=0.1)
-        self.node.drain(worker, timeout=PATIENCE_S)
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
+            self.node.drain(worker, timeout=PATIENCE_S)
         self.assertEqual(list(self.runs), ["reserved", "cleanup"])
 
     def test_an_error_of_urllib_can_be_caught(self) -> None:
