@@ -135,6 +135,15 @@ class StopTest(ProjectTest):
             worker.stop()
             self.assertEqual(self.left("mail"), {}, worker.log_tail())
 
+    def test_ctrl_c_says_what_it_waits_for_and_a_second_stops_at_once(self) -> None:
+        worker = self.work("import_rows.enqueue()", "--stop-timeout=1h")
+        self.await_log(worker, "<importing>")
+        os.kill(worker.pid, signal.SIGINT)
+        self.await_log(worker, "Waiting for the running tasks")
+        os.kill(worker.pid, signal.SIGINT)
+        self.assertEqual((worker.wait(), self.left("mail")), (130, {}), worker.log_tail())
+        self.assertNotIn("Traceback", worker.log.read_text())
+
     def test_a_transaction_cannot_commit_after_the_exit_has_cancelled_its_task(self) -> None:
         for ending in ("pause()", "pause(); connection.cursor().execute('COMMIT')"):
             self.assertIn("cannot commit: the process is exiting", self.run_script(ending))

@@ -216,6 +216,7 @@ class Worker:
         self._group_signal = GroupSignal()
         self._sigterm_s = _SIGTERM_S
         self._after_start: Callable[[], None] | None = None  # may start threads: the fork is over
+        self._after_signal: Callable[[], None] | None = None  # before run() waits for the handlers
         self._pid = os.getpid()
 
     @overload
@@ -450,6 +451,8 @@ class Worker:
                     self._watch_programs(signals)
                     time.sleep(_CHECK_S)
                 stuck = engines.lacks_slots
+                if signals.received and self._after_signal is not None:
+                    self._after_signal()
             finally:
                 self.close()
         if engines.failure is not None:
@@ -457,7 +460,8 @@ class Worker:
         if stuck:
             raise RuntimeError(
                 f"the worker is stuck: {engines.status().abandoned} handlers never stopped, "
-                "and no slot is left. Restart the process, or use processes=True"
+                "and no slot is left. Restart the process, or use processes=True, which is "
+                "--processes in Django"
             )
 
     async def run_async(self) -> None:

@@ -122,10 +122,18 @@ class Command(BaseCommand):
         _enable_health_checks()
         if backend.settings.database:
             worker._after_start = functools.partial(watch_lag, backend.settings)
+        if options["verbosity"] > 0:
+            worker._after_signal = self._announce_stop
         try:
             worker.run()
         except (HoldfastError, RuntimeError) as error:
             raise CommandError(error) from error
+        except KeyboardInterrupt:
+            raise CommandError("interrupted; unfinished tasks run again", returncode=130) from None
+
+    def _announce_stop(self) -> None:
+        with contextlib.suppress(OSError):  # Ctrl-C may have ended the reader of a pipe.
+            self.stderr.write("Waiting for the running tasks. Ctrl-C stops at once", str)
 
     def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
         check_zero(backend.client._warnings, "", "MAX_ATTEMPTS", backend.settings.max_attempts)
