@@ -10,6 +10,7 @@ from sqlalchemy import event
 from sqlalchemy.orm import Session
 
 _sessions: weakref.WeakKeyDictionary[Any, weakref.ref[Any]] = weakref.WeakKeyDictionary()
+_connections: weakref.WeakKeyDictionary[Any, weakref.WeakSet[Any]] = weakref.WeakKeyDictionary()
 _seen: weakref.WeakSet[Any] = weakref.WeakSet()  # transactions of sessions
 
 
@@ -21,6 +22,7 @@ def listen() -> None:
 
 def note(session: Any, connection: Any) -> None:
     _sessions[connection] = weakref.ref(session)
+    _connections.setdefault(session, weakref.WeakSet()).add(connection)
 
 
 def session_of(connection: Any) -> Any:
@@ -29,7 +31,7 @@ def session_of(connection: Any) -> Any:
 
 
 def connections_of(session: Any) -> list[Any]:
-    return [one for ref in _sessions.keyrefs() if (one := ref()) and session_of(one) is session]
+    return [one for one in _connections.get(session, ()) if session_of(one) is session]
 
 
 def is_known(transaction: Any) -> bool:

@@ -28,14 +28,13 @@ from .._job._writes import may_commit
 from .._model._checks import wrong_type
 from .._transport._pending_jobs import CANCEL, RELEASE
 from . import _session_connections as connections
-from ._commit_errors import hides_outcome
+from ._commit_errors import hides_outcome, will_roll_back
 from ._pending import AsyncPendingJob, PendingJob, abandon, settle
 
 log = logging.getLogger("holdfast_queue")
 
 _KEY = "holdfast_queue.transaction"  # in Session.info
 _ABANDON = 0  # an action beside RELEASE and CANCEL
-_POSTGRES_IN_ERROR = 3  # libpq's status of a transaction whose COMMIT will roll back
 
 _lock = threading.Lock()  # for adding the listeners of engines
 _used_here: ContextVar[tuple[weakref.ref[_Transaction], ...]] = ContextVar(
@@ -183,11 +182,9 @@ def _on_commit(connection: Any, *_: Any) -> None:
 
 
 def _has_failed(connection: Any) -> bool:
-    """After a failed statement, psycopg's commit() rolls back without an error."""
     if connection.dialect.name != "postgresql" or connection.invalidated:
         return False
-    info = getattr(connection.connection.driver_connection, "info", None)
-    return getattr(info, "transaction_status", None) == _POSTGRES_IN_ERROR
+    return will_roll_back(connection.connection.driver_connection)
 
 
 def _on_statement(connection: Any, _: Any, statement: str, *__: Any) -> None:

@@ -15,6 +15,7 @@ from django.db.transaction import TransactionManagementError
 from django.urls import set_script_prefix, set_urlconf
 from django.utils import timezone, translation
 
+from .._client._commit_errors import will_roll_back
 from .._job._job import Job
 
 # The thread of the job's innermost scope. Async middleware makes a job use two threads.
@@ -108,8 +109,7 @@ def _postgres_status(driver: Any) -> int:
 
 
 def has_failed(connection: Any) -> bool:
-    """After an error, PostgreSQL silently turns a commit into a rollback."""
-    return _postgres_status(connection.connection) == _IN_FAILED_TRANSACTION
+    return will_roll_back(connection.connection)
 
 
 def is_in_manual_transaction(connection: Any) -> bool:

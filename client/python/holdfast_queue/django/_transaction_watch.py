@@ -20,6 +20,7 @@ from typing import Any, Callable
 from django.db import DatabaseError, Error
 
 from .._client._atomic import is_atomic
+from .._client._commit_errors import hides_outcome
 from .._client._pending import PendingJob, abandon, settle
 from .._job._writes import is_rollback, may_commit
 from .._transport._pending_jobs import CANCEL, RELEASE
@@ -29,8 +30,6 @@ from ._isolation import has_failed
 
 log = logging.getLogger("holdfast_queue")
 
-_DOUBTFUL_SQLSTATES = ("08", "40003")  # connection errors, and "completion unknown"
-_DOUBTFUL_MYSQL_CODES = (1180, 2006, 2013)  # error during commit, server gone, server lost
 _ATTRIBUTE = "_holdfast_watch"
 _WRAPPED = (
     *("_commit", "_rollback", "_close", "_set_autocommit"),
@@ -85,16 +84,6 @@ def cancel_at_exit() -> None:
 _watches: set[weakref.ref[_Watch]] = set()  # A WeakSet cannot be read while threads add to it.
 atexit.register(cancel_at_exit)
 before_kill.append(cancel_at_exit)
-
-
-def _leaves_doubt(error: BaseException) -> bool:
-    """A proxy can lose the database during a commit, and keep its client's connection."""
-    state = getattr(error.__cause__, "sqlstate", None) or getattr(error.__cause__, "pgcode", None)
-    return (
-        not isinstance(error, DatabaseError)
-        or str(state).startswith(_DOUBTFUL_SQLSTATES)
-        or any(code in _DOUBTFUL_MYSQL_CODES for code in error.args[:1])
-    )
 
 
 class _Watch:
@@ -170,7 +159,7 @@ class _Watch:
             except BaseException as error:
                 # If a rollback works after this, the database itself has rejected the commit.
                 self._commit_failed = True
-                if _leaves_doubt(error):
+                if not isinstance(error, DatabaseError) or hides_outcome(error.__cause__ or error):
                     self._abandon()
                 raise
             self._end(action)
