@@ -35,8 +35,8 @@ const (
 	// Standbys do not count: see Member.standby.
 	ShardHealth_SHARD_HEALTH_OK ShardHealth = 1
 	// It has a leader, but the copy of a member cannot be reached, is missing, does not vote yet
-	// although it should, or is more than 1000 entries behind. Or it has fewer voters than
-	// ClusterView.replicas.
+	// although it should, or is behind: by more than 1000 entries, or as in
+	// ReplicaStatus.nodes_behind. Or it has fewer voters than ClusterView.replicas.
 	ShardHealth_SHARD_HEALTH_DEGRADED ShardHealth = 2
 	// The node that answers cannot reach a leader of it.
 	ShardHealth_SHARD_HEALTH_NO_LEADER ShardHealth = 3
@@ -453,7 +453,10 @@ type UpdateMemberAddressRequest struct {
 	// [1, 2^63). Required.
 	NodeId uint64 `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// As in AddMemberRequest. Required.
-	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// True: move the node even if that costs a majority. Queues then stop until the node runs at the
+	// new address, and a wrong address cannot be corrected by this call. Default: false.
+	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,6 +503,13 @@ func (x *UpdateMemberAddressRequest) GetAddress() string {
 		return x.Address
 	}
 	return ""
+}
+
+func (x *UpdateMemberAddressRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // For TransferLeadership.
@@ -1359,7 +1369,10 @@ type ReplicaStatus struct {
 	// Like state_hash, but after marked_index.
 	MarkedHash uint64 `protobuf:"fixed64,12,opt,name=marked_hash,json=markedHash,proto3" json:"marked_hash,omitempty"`
 	// The standbys, as far as this shard is concerned. Empty unless it leads.
-	Standbys      []*StandbyStatus `protobuf:"bytes,13,rep,name=standbys,proto3" json:"standbys,omitempty"`
+	Standbys []*StandbyStatus `protobuf:"bytes,13,rep,name=standbys,proto3" json:"standbys,omitempty"`
+	// The voters and learners that are not up to date, so that commits would have to wait for them.
+	// Ascending. Empty unless it leads, and if its version is older than this field.
+	NodesBehind   []uint64 `protobuf:"varint,14,rep,packed,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1481,6 +1494,13 @@ func (x *ReplicaStatus) GetMarkedHash() uint64 {
 func (x *ReplicaStatus) GetStandbys() []*StandbyStatus {
 	if x != nil {
 		return x.Standbys
+	}
+	return nil
+}
+
+func (x *ReplicaStatus) GetNodesBehind() []uint64 {
+	if x != nil {
+		return x.NodesBehind
 	}
 	return nil
 }
@@ -1829,10 +1849,11 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x14PromoteMemberRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\".\n" +
 	"\x13DemoteMemberRequest\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\"O\n" +
+	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\"e\n" +
 	"\x1aUpdateMemberAddressRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\"L\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"L\n" +
 	"\x19TransferLeadershipRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x16\n" +
 	"\x06shards\x18\x02 \x03(\rR\x06shards\"0\n" +
@@ -1903,7 +1924,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1d\n" +
 	"\n" +
-	"of_cluster\x18\x03 \x01(\bR\tofCluster\"\xa2\x03\n" +
+	"of_cluster\x18\x03 \x01(\bR\tofCluster\"\xc5\x03\n" +
 	"\rReplicaStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12\x14\n" +
@@ -1921,7 +1942,8 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\fmarked_index\x18\v \x01(\x04R\vmarkedIndex\x12\x1f\n" +
 	"\vmarked_hash\x18\f \x01(\x06R\n" +
 	"markedHash\x126\n" +
-	"\bstandbys\x18\r \x03(\v2\x1a.holdfast.v1.StandbyStatusR\bstandbys\"\x14\n" +
+	"\bstandbys\x18\r \x03(\v2\x1a.holdfast.v1.StandbyStatusR\bstandbys\x12!\n" +
+	"\fnodes_behind\x18\x0e \x03(\x04R\vnodesBehind\"\x14\n" +
 	"\x12GetNodeInfoRequest\"\x15\n" +
 	"\x13ListReplicasRequest\"H\n" +
 	"\x14ListReplicasResponse\x120\n" +

@@ -229,7 +229,9 @@ type ClusterClient interface {
 	// Options: permission=admin
 	DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
 	// Changes the address at which the other nodes reach a node. Start that node with the same
-	// --advertise. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to repeat.
+	// --advertise. FAILED_PRECONDITION also: the node is running, and a majority needs it because
+	// another voter is down. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to
+	// repeat.
 	// Options: permission=admin
 	UpdateMemberAddress(ctx context.Context, in *UpdateMemberAddressRequest, opts ...grpc.CallOption) (*ClusterView, error)
 	// Raises the cluster's feature level, so that features of the members' new version can be used.
@@ -384,7 +386,9 @@ type ClusterServer interface {
 	// Options: permission=admin
 	DemoteMember(context.Context, *DemoteMemberRequest) (*ClusterView, error)
 	// Changes the address at which the other nodes reach a node. Start that node with the same
-	// --advertise. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to repeat.
+	// --advertise. FAILED_PRECONDITION also: the node is running, and a majority needs it because
+	// another voter is down. INVALID_ARGUMENT: a field is out of its range. Idempotency: safe to
+	// repeat.
 	// Options: permission=admin
 	UpdateMemberAddress(context.Context, *UpdateMemberAddressRequest) (*ClusterView, error)
 	// Raises the cluster's feature level, so that features of the members' new version can be used.

@@ -143,7 +143,7 @@ func (WorkerState) EnumDescriptor() ([]byte, []int) {
 type WorkflowState int32
 
 const (
-	// In requests: any of the others.
+	// In requests: running, waiting or failed.
 	WorkflowState_WORKFLOW_STATE_UNSPECIFIED WorkflowState = 0
 	// It is reserved, or ready for its next worker.
 	WorkflowState_WORKFLOW_STATE_RUNNING WorkflowState = 1
@@ -151,6 +151,8 @@ const (
 	WorkflowState_WORKFLOW_STATE_WAITING WorkflowState = 2
 	// It is buried, or has a record with JOB_OUTCOME_FAILED.
 	WorkflowState_WORKFLOW_STATE_FAILED WorkflowState = 3
+	// It has a record, with any outcome. A node of version 0.4.0 rejects this value.
+	WorkflowState_WORKFLOW_STATE_FINISHED WorkflowState = 4
 )
 
 // Enum value maps for WorkflowState.
@@ -160,12 +162,14 @@ var (
 		1: "WORKFLOW_STATE_RUNNING",
 		2: "WORKFLOW_STATE_WAITING",
 		3: "WORKFLOW_STATE_FAILED",
+		4: "WORKFLOW_STATE_FINISHED",
 	}
 	WorkflowState_value = map[string]int32{
 		"WORKFLOW_STATE_UNSPECIFIED": 0,
 		"WORKFLOW_STATE_RUNNING":     1,
 		"WORKFLOW_STATE_WAITING":     2,
 		"WORKFLOW_STATE_FAILED":      3,
+		"WORKFLOW_STATE_FINISHED":    4,
 	}
 )
 
@@ -502,13 +506,13 @@ type Problem struct {
 	// queue_paused, queue_held, queue_groups_stopped, queue_groups_paused, queue_expiring,
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
 	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched, worker_on_topic,
-	// group_suspended, group_full, workflow_stranded, workers_too_old, queue_awaits_answers or
-	// schedule_doubtful.
+	// group_suspended, group_full, workflow_stranded, workers_too_old, queue_awaits_answers,
+	// queue_dead_letters, subscriber_failing or schedule_doubtful.
 	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,
 	// data_damaged, slow_sync, link_broken, clock_offset, standby_unprotected, node_open,
-	// file_damaged or log_lines_dropped. For the cluster: one_disk, voters_split, standby_removed or
-	// token_expiring. For the placement of shards: last_replica, replicas_missing or zone_majority.
-	// More may be added.
+	// file_damaged, start_blocked or log_lines_dropped. For the cluster: one_disk, voters_split,
+	// standby_removed, second_cluster, token_expiring or tokens_differ. For the placement of shards:
+	// last_replica, replicas_missing or zone_majority. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// How urgent it is.
 	Severity ProblemSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=holdfast.manage.v1.ProblemSeverity" json:"severity,omitempty"`
@@ -1057,7 +1061,8 @@ func (x *Worker) GetLacksCredits() bool {
 // For GroupFailures.
 type GroupFailuresRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The queue's name. Empty: the 20 queues with the most buried or failing jobs.
+	// The queue's name. Its dead letters are included if the caller may inspect their queue. Empty:
+	// the 20 queues with the most buried or failing jobs, or dead letters.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The maximum number of jobs to examine. 0..100000. Default and 0: 10000. The queues and states
 	// share it, starting with the jobs that were buried last or are due first.
@@ -1127,13 +1132,15 @@ type GroupFailuresResponse struct {
 	Groups []*FailureGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	// How many jobs were examined for this page.
 	ScannedJobs uint64 `protobuf:"varint,2,opt,name=scanned_jobs,json=scannedJobs,proto3" json:"scanned_jobs,omitempty"`
-	// The buried and delayed jobs of the selected queues, examined or not. Set on the first page.
+	// The buried and delayed jobs of the selected queues, and the ready jobs of their dead letter
+	// queues, examined or not. Set on the first page.
 	TotalJobs uint64 `protobuf:"varint,3,opt,name=total_jobs,json=totalJobs,proto3" json:"total_jobs,omitempty"`
 	// Failed jobs that were examined but whose groups are not listed.
 	UngroupedJobs uint64 `protobuf:"varint,4,opt,name=ungrouped_jobs,json=ungroupedJobs,proto3" json:"ungrouped_jobs,omitempty"`
 	// For the next page. Empty: all jobs of the selected queues were examined.
 	NextPageToken string `protobuf:"bytes,5,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// Further queues with failed jobs. Ask for them by name. Set on the first page.
+	// Further queues with failed jobs, and dead letter queues that could not be read. Ask for them by
+	// name. Set on the first page.
 	OmittedQueues uint64 `protobuf:"varint,6,opt,name=omitted_queues,json=omittedQueues,proto3" json:"omitted_queues,omitempty"`
 	// Warnings about this call. Set by the server. Empty: none.
 	Warnings      []*holdfastv1.CallWarning `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -1223,9 +1230,9 @@ func (x *GroupFailuresResponse) GetWarnings() []*holdfastv1.CallWarning {
 // Jobs whose latest errors differ only in numbers and ids. Set by the server.
 type FailureGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The queue's name.
+	// The queue that holds the jobs.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// BURIED, or DELAYED for jobs that wait for a retry.
+	// BURIED, DELAYED for jobs that wait for a retry, or READY for dead letters.
 	State holdfastv1.JobState `protobuf:"varint,2,opt,name=state,proto3,enum=holdfast.v1.JobState" json:"state,omitempty"`
 	// The error's type. Empty: none was given.
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
@@ -1240,7 +1247,9 @@ type FailureGroup struct {
 	// The job that failed last.
 	ExampleJobId uint64 `protobuf:"varint,8,opt,name=example_job_id,json=exampleJobId,proto3" json:"example_job_id,omitempty"`
 	// Selects the group in ListJobs, CountJobs and StartTask. It includes the bound.
-	Filter        *holdfastv1.JobFilter `protobuf:"bytes,9,opt,name=filter,proto3" json:"filter,omitempty"`
+	Filter *holdfastv1.JobFilter `protobuf:"bytes,9,opt,name=filter,proto3" json:"filter,omitempty"`
+	// With READY: the queue that the dead letters came from. Otherwise empty.
+	OriginQueue   string `protobuf:"bytes,10,opt,name=origin_queue,json=originQueue,proto3" json:"origin_queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1338,12 +1347,19 @@ func (x *FailureGroup) GetFilter() *holdfastv1.JobFilter {
 	return nil
 }
 
+func (x *FailureGroup) GetOriginQueue() string {
+	if x != nil {
+		return x.OriginQueue
+	}
+	return ""
+}
+
 // For ListWorkflows.
 type ListWorkflowsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Empty: all queues, which share the page.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The workflows to list. Default: all.
+	// The workflows to list. Default: the running, waiting and failed ones.
 	State WorkflowState `protobuf:"varint,2,opt,name=state,proto3,enum=holdfast.manage.v1.WorkflowState" json:"state,omitempty"`
 	// The maximum number of workflows to return. 0..1000. Default and 0: 100.
 	PageSize uint32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
@@ -2682,7 +2698,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x0eungrouped_jobs\x18\x04 \x01(\x04R\rungroupedJobs\x12&\n" +
 	"\x0fnext_page_token\x18\x05 \x01(\tR\rnextPageToken\x12%\n" +
 	"\x0eomitted_queues\x18\x06 \x01(\x04R\romittedQueues\x124\n" +
-	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xdd\x02\n" +
+	"\bwarnings\x18\a \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\x80\x03\n" +
 	"\fFailureGroup\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.holdfast.v1.JobStateR\x05state\x12\x12\n" +
@@ -2693,7 +2709,9 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"first_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tfirstTime\x127\n" +
 	"\tlast_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12$\n" +
 	"\x0eexample_job_id\x18\b \x01(\x04R\fexampleJobId\x12.\n" +
-	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\"\xa1\x01\n" +
+	"\x06filter\x18\t \x01(\v2\x16.holdfast.v1.JobFilterR\x06filter\x12!\n" +
+	"\forigin_queue\x18\n" +
+	" \x01(\tR\voriginQueue\"\xa1\x01\n" +
 	"\x14ListWorkflowsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x127\n" +
 	"\x05state\x18\x02 \x01(\x0e2!.holdfast.manage.v1.WorkflowStateR\x05state\x12\x1b\n" +
@@ -2800,12 +2818,13 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x18WORKER_STATE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13WORKER_STATE_ACTIVE\x10\x01\x12\x15\n" +
 	"\x11WORKER_STATE_LOST\x10\x02\x12\x18\n" +
-	"\x14WORKER_STATE_STOPPED\x10\x03*\x82\x01\n" +
+	"\x14WORKER_STATE_STOPPED\x10\x03*\x9f\x01\n" +
 	"\rWorkflowState\x12\x1e\n" +
 	"\x1aWORKFLOW_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16WORKFLOW_STATE_RUNNING\x10\x01\x12\x1a\n" +
 	"\x16WORKFLOW_STATE_WAITING\x10\x02\x12\x19\n" +
-	"\x15WORKFLOW_STATE_FAILED\x10\x03*n\n" +
+	"\x15WORKFLOW_STATE_FAILED\x10\x03\x12\x1b\n" +
+	"\x17WORKFLOW_STATE_FINISHED\x10\x04*n\n" +
 	"\n" +
 	"TaskAction\x12\x1b\n" +
 	"\x17TASK_ACTION_UNSPECIFIED\x10\x00\x12\x15\n" +

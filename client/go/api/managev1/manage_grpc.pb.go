@@ -51,8 +51,8 @@ type ManageClient interface {
 	// until the node restarts. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
-	// Groups buried jobs, and delayed jobs that have failed, by their latest error. Further codes:
-	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
+	// Groups buried jobs, delayed jobs that have failed, and dead letters by their latest error.
+	// Further codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
 	GroupFailures(ctx context.Context, in *GroupFailuresRequest, opts ...grpc.CallOption) (*GroupFailuresResponse, error)
 	// Lists workflows: jobs that have steps and no parent. So a workflow appears with its first step.
@@ -266,8 +266,8 @@ type ManageServer interface {
 	// until the node restarts. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
-	// Groups buried jobs, and delayed jobs that have failed, by their latest error. Further codes:
-	// NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
+	// Groups buried jobs, delayed jobs that have failed, and dead letters by their latest error.
+	// Further codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: a read.
 	// Options: permission=inspect queue_field=queue read_only post_only
 	GroupFailures(context.Context, *GroupFailuresRequest) (*GroupFailuresResponse, error)
 	// Lists workflows: jobs that have steps and no parent. So a workflow appears with its first step.

@@ -170,9 +170,9 @@ type WaitCause struct {
 	// subscriber_down, subscriber_held, complete_waits, no_worker, workers_busy, jobs_ahead, running,
 	// cancelling, awaits_ack, target_full, too_large, target_refuses, in_transit, batch_open,
 	// children, child_missing, sleep, group_suspended, standby_slow, subscriber_behind, timer,
-	// message, answer, workers_too_old, descendants, pending, group_full, job_returns. More may be
-	// added. A job that waits for children has one cause `children` for each level of its workflow,
-	// and then those of the deepest child.
+	// message, answer, workers_too_old, descendants, pending, group_full, job_returns,
+	// subscriber_failing. More may be added. A job that waits for children has one cause `children`
+	// for each level of its workflow, and then those of the deepest child.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// A clause for people that can follow the summary. It begins in lower case, and has no full stop.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
@@ -1156,8 +1156,14 @@ type NodeSubscriberPace struct {
 	Paced bool `protobuf:"varint,5,opt,name=paced,proto3" json:"paced,omitempty"`
 	// As in holdfast.push.v1.SubscriberActivity.
 	UnfinishedResponses uint64 `protobuf:"varint,6,opt,name=unfinished_responses,json=unfinishedResponses,proto3" json:"unfinished_responses,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Its requests that have failed since its last success, without those that asked for a pause.
+	FailuresInARow uint64 `protobuf:"varint,7,opt,name=failures_in_a_row,json=failuresInARow,proto3" json:"failures_in_a_row,omitempty"`
+	// True: it has asked for a pause within the last minute, or is still on hold.
+	Throttled bool `protobuf:"varint,8,opt,name=throttled,proto3" json:"throttled,omitempty"`
+	// Its last failure. Empty: there has been none.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeSubscriberPace) Reset() {
@@ -1230,6 +1236,27 @@ func (x *NodeSubscriberPace) GetUnfinishedResponses() uint64 {
 		return x.UnfinishedResponses
 	}
 	return 0
+}
+
+func (x *NodeSubscriberPace) GetFailuresInARow() uint64 {
+	if x != nil {
+		return x.FailuresInARow
+	}
+	return 0
+}
+
+func (x *NodeSubscriberPace) GetThrottled() bool {
+	if x != nil {
+		return x.Throttled
+	}
+	return false
+}
+
+func (x *NodeSubscriberPace) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 // Completes of one queue that the node has rejected for one limit. Set by the server.
@@ -1504,14 +1531,17 @@ const file_holdfast_manage_v1_waits_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xbc\x01\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x9d\x02\n" +
 	"\x12NodeSubscriberPace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1b\n" +
 	"\tin_flight\x18\x03 \x01(\rR\binFlight\x12\x16\n" +
 	"\x06slowed\x18\x04 \x01(\bR\x06slowed\x12\x14\n" +
 	"\x05paced\x18\x05 \x01(\bR\x05paced\x121\n" +
-	"\x14unfinished_responses\x18\x06 \x01(\x04R\x13unfinishedResponses\"\x85\x02\n" +
+	"\x14unfinished_responses\x18\x06 \x01(\x04R\x13unfinishedResponses\x12)\n" +
+	"\x11failures_in_a_row\x18\a \x01(\x04R\x0efailuresInARow\x12\x1c\n" +
+	"\tthrottled\x18\b \x01(\bR\tthrottled\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"\x85\x02\n" +
 	"\x10NodeCompleteWait\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12!\n" +
 	"\ferror_reason\x18\x02 \x01(\tR\verrorReason\x12\x12\n" +

@@ -1233,7 +1233,12 @@ type SubscriberBacklog struct {
 	Jobs uint64 `protobuf:"varint,2,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	// The longest time for which one of them has been due. A retry is due after its delay, and jobs
 	// of paused groups do not count. 0: none is due.
-	Lag           *durationpb.Duration `protobuf:"bytes,3,opt,name=lag,proto3" json:"lag,omitempty"`
+	Lag *durationpb.Duration `protobuf:"bytes,3,opt,name=lag,proto3" json:"lag,omitempty"`
+	// In multicast: the jobs that it has failed for good, and that still wait for other subscribers.
+	// They are not among `jobs`. Excludes buried jobs and dead letters.
+	MissedJobs uint64 `protobuf:"varint,4,opt,name=missed_jobs,json=missedJobs,proto3" json:"missed_jobs,omitempty"`
+	// The latest failure among the missed jobs. Empty: there are none.
+	MissedReason  string `protobuf:"bytes,5,opt,name=missed_reason,json=missedReason,proto3" json:"missed_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1289,6 +1294,20 @@ func (x *SubscriberBacklog) GetLag() *durationpb.Duration {
 	return nil
 }
 
+func (x *SubscriberBacklog) GetMissedJobs() uint64 {
+	if x != nil {
+		return x.MissedJobs
+	}
+	return 0
+}
+
+func (x *SubscriberBacklog) GetMissedReason() string {
+	if x != nil {
+		return x.MissedReason
+	}
+	return ""
+}
+
 // How a subscriber with a URL fares now, as its shard's leader knows it. Set by the server.
 type SubscriberActivity struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1302,9 +1321,11 @@ type SubscriberActivity struct {
 	HoldEndTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=hold_end_time,json=holdEndTime,proto3" json:"hold_end_time,omitempty"`
 	// Since when it is down. Unset: it is not.
 	DownTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=down_time,json=downTime,proto3" json:"down_time,omitempty"`
-	// Its last failure, while it is on hold or down. Otherwise empty.
+	// Its last failure, while it is on hold or down, or its last three requests have failed.
+	// Otherwise empty.
 	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
-	// True: the adaptive pace allows no further request now, although `concurrency` would.
+	// True: the adaptive pace allows no further request now, although `concurrency` would. False
+	// while it is failing, and for a minute after it has asked for a pause.
 	Paced bool `protobuf:"varint,7,opt,name=paced,proto3" json:"paced,omitempty"`
 	// Its 2xx responses that had no length and did not end cleanly. Their jobs count as delivered. A
 	// new leader starts from 0.
@@ -2106,13 +2127,16 @@ const file_holdfast_push_v1_push_proto_rawDesc = "" +
 	"\fPushProgress\x12?\n" +
 	"\bbacklogs\x18\x01 \x03(\v2#.holdfast.push.v1.SubscriberBacklogR\bbacklogs\x12\x1c\n" +
 	"\testimated\x18\x02 \x01(\bR\testimated\x12%\n" +
-	"\x0eunmatched_jobs\x18\x03 \x01(\x04R\runmatchedJobs\"t\n" +
+	"\x0eunmatched_jobs\x18\x03 \x01(\x04R\runmatchedJobs\"\xba\x01\n" +
 	"\x11SubscriberBacklog\x12\x1e\n" +
 	"\n" +
 	"subscriber\x18\x01 \x01(\tR\n" +
 	"subscriber\x12\x12\n" +
 	"\x04jobs\x18\x02 \x01(\x04R\x04jobs\x12+\n" +
-	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\"\xc1\x02\n" +
+	"\x03lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x12\x1f\n" +
+	"\vmissed_jobs\x18\x04 \x01(\x04R\n" +
+	"missedJobs\x12#\n" +
+	"\rmissed_reason\x18\x05 \x01(\tR\fmissedReason\"\xc1\x02\n" +
 	"\x12SubscriberActivity\x12\x1e\n" +
 	"\n" +
 	"subscriber\x18\x01 \x01(\tR\n" +
