@@ -22,6 +22,7 @@
 #include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/queues/group_output.h"
+#include "cli/queues/pause_everywhere.h"
 #include "queue/model/queue_options.h"
 
 namespace holdfast {
@@ -142,97 +143,6 @@ void RunGroupReset(CliContext* context, OverrideArguments arguments) {
   SendGroupUpdate(context, arguments.request);
 }
 
-// The group may have no jobs in a queue just now, and get some later. So a pause goes to every
-// queue that uses groups.
-bool ShouldChangePause(const v1::Queue& queue, const v1::GroupOverrides& wanted) {
-  if (!wanted.paused()) return queue.counts().paused_groups() > 0;
-  return queue.counts().groups() > 0 || queue.group_max_reserved() != 0 ||
-         queue.group_max_jobs() != 0 || queue.group_max_rate().jobs() != 0 || queue.group_runs() ||
-         queue.group_balance() != 0 || queue.group_failure() > v1::GROUP_FAILURE_NEXT;
-}
-
-// An unavailable shard fails the command, but its other queues are still changed.
-std::vector<std::string> FindQueuesToPause(CliContext* context, const v1::GroupOverrides& wanted,
-                                           nlohmann::json* missing_shards) {
-  v1::ListQueuesRequest request;
-  request.set_page_size(1000);
-  request.set_allow_partial(true);
-  std::vector<std::string> names;
-  do {
-    const auto page = context->Call(&v1::Holdfast::Stub::ListQueues, request);
-    if (!page.has_value()) break;
-    for (const v1::Queue& queue : page->queues()) {
-      if (ShouldChangePause(queue, wanted)) names.push_back(queue.name());
-    }
-    for (const uint32_t shard : page->missing_shards()) {
-      if (std::count(missing_shards->begin(), missing_shards->end(), shard) > 0) continue;
-      missing_shards->push_back(shard);
-      context->Fail(absl::UnavailableError(
-          absl::StrCat("shard ", shard, " is unavailable, so its queues were not changed")));
-    }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
-  return names;
-}
-
-// False if the group already was as requested. `has_jobs` is set if it has any in this queue.
-absl::StatusOr<bool> ChangePause(const v1::UpdateGroupRequest& update, Client* client,
-                                 bool* has_jobs) {
-  v1::ListGroupsRequest request;
-  request.set_queue(update.queue());
-  request.set_name(update.group());
-  const auto page = client->Call(&v1::Holdfast::Stub::ListGroups, request);
-  if (absl::IsNotFound(page.status())) return false;
-  RETURN_IF_ERROR(page.status());
-  const v1::JobGroup group = page->groups().empty() ? v1::JobGroup() : page->groups(0);
-  *has_jobs |= group.ready() + group.delayed() + group.reserved() + group.buried() > 0;
-  if (group.overrides().paused() == update.overrides().paused()) return false;
-  RETURN_IF_ERROR(client->Call(&v1::Holdfast::Stub::UpdateGroup, update).status());
-  return true;
-}
-
-void PauseInAllQueues(CliContext* context, v1::UpdateGroupRequest request) {
-  const bool pauses = request.overrides().paused();
-  const auto list = [] { return nlohmann::json::array(); };
-  nlohmann::json json = {{"name", request.group()},
-                         {"changed", list()},
-                         {"unchanged", list()},
-                         {"failed", list()},
-                         {"missing_shards", list()}};
-  bool has_jobs = false;
-  for (const std::string& queue :
-       FindQueuesToPause(context, request.overrides(), &json["missing_shards"])) {
-    request.set_queue(queue);
-    const std::string what =
-        absl::StrCat("group ", ShellWord(request.group()), " of queue ", ShellWord(queue));
-    const absl::StatusOr<bool> changed = ChangePause(request, &context->client(), &has_jobs);
-    json[!changed.ok() ? "failed" : *changed ? "changed" : "unchanged"].push_back(queue);
-    if (!changed.ok()) {
-      absl::Status failure(changed.status().code(),
-                           absl::StrCat("could not ", pauses ? "pause " : "resume ", what, ": ",
-                                        changed.status().message()));
-      changed.status().ForEachPayload(
-          [&failure](auto url, const auto& payload) { failure.SetPayload(url, payload); });
-      context->Fail(failure);
-    } else if (*changed || pauses) {
-      context->Say(what + (!pauses ? ": resumed" : *changed ? ": paused" : ": already paused"));
-    }
-  }
-  if (context->json()) context->PrintJson(json);
-  if (context->exit_code() != kExitOk) return;
-  if (pauses && json["changed"].empty() && json["unchanged"].empty()) {
-    context->Fail(
-        absl::NotFoundError("no queue that you may inspect uses groups, so nothing was paused"));
-  } else if (pauses) {
-    std::fputs(has_jobs
-                   ? "holdfast: the pause does not cover queues that start to use groups later\n"
-                   : "holdfast: the group has no jobs. If you expected some, check its name\n",
-               stderr);
-  } else if (json["changed"].empty()) {
-    context->Say(absl::StrCat("group ", ShellWord(request.group()), " is not paused in any queue"));
-  }
-}
-
 template <bool kPaused>
 void RunGroupPause(CliContext* context, OverrideArguments arguments) {
   arguments.request.mutable_overrides()->set_paused(kPaused);
@@ -332,7 +242,7 @@ void AddOverrideCommands(CLI::App* queue, CliContext* context) {
     command->get_option("queue")->required(false)->description(
         "Queue; leave it out with --all-queues");
     command->get_option("group")->required(false);
-    command->add_flag("--all-queues", arguments->all_queues, "In every queue that uses groups");
+    command->add_flag("--all-queues", arguments->all_queues, "In every queue, even an empty one");
   }
 }
 

@@ -104,24 +104,24 @@ async function findsLargestAndOldestTenant() {
 
 async function pausesTenantEverywhere() {
   await server.enqueue(`${own}mail`, ['x'], { group: TENANT });
+  await server.call('Holdfast/UpdateQueue', { queue: { name: `${own}drained`, max_jobs: '9' } });
   const paused = async () => {
     const { groups } = await server.call('Holdfast/ListGroups', { only_overridden: true });
-    return groups.map(({ queue, name, overrides }) => [queue, name, overrides?.paused]);
+    return groups
+      .filter(({ name, overrides }) => name === TENANT && overrides?.paused)
+      .map(({ queue }) => queue);
   };
   await inClicks('pause', 2, async () => {
     await page.keyboard.type(`/${TENANT}\n`);
     await user.sees(/jobs in 2 queues$/);
     await user.click('Pause in all queues');
-    await user.confirm('Pause in 2 queues');
-    await user.sees(`Paused in ${own}mail, ${own}sms.`);
-    await user.sees('does not cover queues in which the group has no jobs');
+    await user.confirm('Pause in 3 queues');
+    await user.sees(`Paused in ${own}drained, ${own}mail, ${own}sms.`);
+    await user.sees('does not cover queues that are created later');
   });
-  assert.deepEqual(await paused(), [
-    [`${own}mail`, TENANT, true],
-    [`${own}sms`, TENANT, true],
-  ]);
+  assert.deepEqual(await paused(), [`${own}drained`, `${own}mail`, `${own}sms`]);
   await user.click('Resume in all queues');
-  await user.confirm('Resume in 2 queues');
+  await user.confirm('Resume in 3 queues');
   assert.deepEqual(await paused(), []);
 }
 

@@ -186,7 +186,7 @@ async function partialListsSaySo() {
   await user.open('group', { name: 't1' });
   await user.click('Pause in all queues');
   await user.sees('shard 3 is unavailable', dialog);
-  await user.confirm('Pause in 2 queues');
+  await user.confirm(/^Pause in \d+ queues/);
   await user.sees('Not all queues could be examined');
 }
 

@@ -1,4 +1,4 @@
-// Pauses or resumes one group in all its queues. Each queue needs its own call, so some may fail.
+// Pauses or resumes one group in all queues. Each queue needs its own call, so some may fail.
 
 import { call, messageOf, outcomeUnknown } from '../lib/api.js';
 import { h } from '../lib/dom.js';
@@ -12,6 +12,7 @@ import { notify } from '../parts/notices.js';
 
 const CALLS_MAX = 100;
 const GROUPS_MAX = 1_000;
+const PAGE_MAX = 1_000;
 const PARALLEL_CALLS = 4;
 const NAMES_LENGTH_MAX = 600;
 
@@ -40,6 +41,29 @@ export async function findGroup(name) {
 }
 
 /**
+ * Finds the queues that may get a group's next job. One without options disappears soon after it is
+ * drained, so the workers' queues count too.
+ */
+async function findQueues() {
+  /** @type {Set<string>} */
+  const names = new Set();
+  let [page_token, isComplete] = ['', true];
+  for (let calls = 0; calls < CALLS_MAX; ++calls) {
+    const request = { page_token, page_size: PAGE_MAX, allow_partial: true };
+    const page = await call('Holdfast/ListQueues', request);
+    for (const { name } of page.queues) names.add(name);
+    isComplete &&= page.missing_shards.length === 0;
+    page_token = page.next_page_token;
+    if (!page_token) break;
+  }
+  // A worker's queue in an unavailable shard would only hold up the others.
+  if (page_token || !isComplete) return { names, isComplete: false };
+  const list = await call('Manage/ListWorkers', { limit: PAGE_MAX });
+  for (const name of list.workers.flatMap(({ queues }) => queues)) names.add(name);
+  return { names, isComplete: !list.truncated && list.unreachable_node_ids.length === 0 };
+}
+
+/**
  * Returns the queues by their error. The key of those that were changed is empty.
  * @param {string[]} queues
  * @param {string} group
@@ -56,10 +80,12 @@ async function updateAll(queues, group, paused) {
         () => '',
         (error) => `${outcomeUnknown(error) ? 'Perhaps not' : 'Not'} changed\n${messageOf(error)}`,
       );
-      outcomes.set(error, [...(outcomes.get(error) ?? []), queue].sort());
+      if (!outcomes.has(error)) outcomes.set(error, []);
+      outcomes.get(error)?.push(queue);
     }
   }
   await Promise.all(Array.from({ length: PARALLEL_CALLS }, work));
+  for (const names of outcomes.values()) names.sort();
   return outcomes;
 }
 
@@ -71,12 +97,13 @@ async function updateAll(queues, group, paused) {
 export async function pauseEverywhere(name, verb, onDone) {
   const paused = verb === 'Pause';
   const { groups, gaps, isComplete } = await findGroup(name);
-  const [queues, already] = [!paused, paused].map((state) =>
-    groups.filter((each) => Boolean(each.overrides?.paused) === state).map(({ queue }) => queue),
-  );
+  const already = groups.filter(({ overrides }) => overrides?.paused).map(({ queue }) => queue);
+  const all = paused ? await findQueues() : { names: new Set(), isComplete: true };
+  for (const queue of already) all.names.delete(queue);
+  const queues = paused ? [...all.names].sort() : already;
   const shown = visibleName(name);
   const scope = paused
-    ? 'This does not cover queues in which the group has no jobs or overrides now, or that you may not inspect. Its later jobs in those queues will run.'
+    ? 'This does not cover queues that are created later, or that you may not inspect.'
     : 'This does not cover queues that you may not inspect.';
   ask({
     title: `${verb} group ${shown} in all queues`,
@@ -98,13 +125,15 @@ export async function pauseEverywhere(name, verb, onDone) {
             error.replace('\n', () => ` in ${names.join(', ')}: `),
           ),
         ),
-        changed.length > 0 && banner('good', `${verb}d in ${changed.join(', ')}.`),
+        changed.length > 0 &&
+          banner('good', shorten(`${verb}d in ${changed.join(', ')}.`, NAMES_LENGTH_MAX)),
         banner(
           'muted',
           paused && already.length > 0 && `It was already paused in ${already.join(', ')}. `,
           scope,
         ),
-        !isComplete && banner('warning', 'Not all queues could be examined, so repeat this later.'),
+        !(isComplete && all.isComplete) &&
+          banner('warning', 'Not all queues could be examined, so repeat this later.'),
       ]);
       // The user may have left the page.
       const count = `${changed.length} of ${plural(queues.length, 'queue')}`;

@@ -36,11 +36,7 @@ function groupPanel(name, title, empty) {
     const jobs = groups.reduce((sum, group) => sum + jobsOf(group), 0);
     const largest = groups.sort((a, b) => jobsOf(b) - jobsOf(a)).slice(0, ROWS_MAX);
     return [
-      title(
-        ['Group ', groupName(name)],
-        paused > 0 && action('Resume'),
-        paused < groups.length && action('Pause'),
-      ),
+      title(['Group ', groupName(name)], paused > 0 && action('Resume'), action('Pause')),
       gaps(),
       groupTable(largest, { omit: 'Group', empty }),
       note(

@@ -106,14 +106,28 @@ class OverridesTest(ApplyCase):
         self.group("pause sms a")
         paused = self.ask("queue", "group", "pause", "--all-queues", "a")
         self.assertEqual([paused[key] for key in ("changed", "unchanged", "failed")],
-                         [["mail", "pdf"], ["sms"], []])
+                         [["mail", "pdf", "plain"], ["sms"], []])
         self.assertIn("holdfast queue group resume pdf a",
                       self.cli("queue", "groups", "--all-queues", "--waiting").stdout)
         self.assertEqual(self.cli("queue", "group", "resume", "--all-queues", "a").stdout, "".join(
-            f"group a of queue {queue}: resumed\n" for queue in ("mail", "pdf", "sms")))
+            f"group a of queue {queue}: resumed\n" for queue in ("mail", "pdf", "plain", "sms")))
         for line in ("groups", "groups q a --all-queues", "groups q --sort age --limit 1001",
                      "group pause a", "group pause q a --all-queues", "group resume --all-queues"):
             self.cli("queue", *line.split(), codes=[2])
+
+    def test_a_pause_in_all_queues_covers_those_without_jobs(self) -> None:
+        self.cli("queue", "set", "drained", "--max-attempts", 5)
+        self.cli("enqueue", "drained", "x", "--group", "a")
+        self.cli("work", "drained", "watched", "--max-jobs", 1, "--", "true")
+        self.assertEqual(self.ask("queue", "group", "pause", "--all-queues", "a")["changed"],
+                         ["drained", "watched"])
+        for queue in "drained", "watched":
+            self.cli("enqueue", queue, "held", "--group", "a")
+            self.cli("enqueue", queue, "free")
+            self.assertIn("free", self.cli("reserve", queue).stdout)
+            self.cli("reserve", queue, codes=[3])
+        self.cli("queue", "group", "resume", "--all-queues", "a")
+        self.assertIn("held", self.cli("reserve", "watched").stdout)
 
     def test_a_pause_is_shown_with_the_command_that_ends_it(self) -> None:
         name = "-it's"
