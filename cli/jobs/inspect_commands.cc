@@ -9,6 +9,7 @@
 #include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/finish_command.h"
+#include "cli/jobs/other_states.h"
 #include "cli/jobs/send_command.h"
 #include "cli/jobs/task_commands.h"
 #include "cli/jobs/tree_command.h"
@@ -197,15 +198,21 @@ void HintIfHistoryIsOff(CliContext* context, const std::string& name) {
       ShellWord(name).c_str());
 }
 
+bool HasDefaultState(const InspectArguments& arguments) {
+  return !arguments.has_state && !arguments.outcome.has_value();
+}
+
 void RunJobsCount(CliContext* context, const InspectArguments& arguments) {
-  absl::StatusOr<v1::ListJobsRequest> jobs = JobSelectionOf(arguments);
+  const absl::StatusOr<v1::ListJobsRequest> jobs = JobSelectionOf(arguments);
   if (!jobs.ok()) return context->Misuse(jobs.status());
   if (!CheckGroupFilter(context, arguments.queue, jobs->filter())) return;
+  v1::JobFilter filter = jobs->filter();
   const std::optional<uint64_t> count =
-      CountMatchingJobs(context, arguments.queue, jobs->state(), jobs->mutable_filter());
+      CountMatchingJobs(context, arguments.queue, jobs->state(), &filter);
   if (!count.has_value()) return;
-  if (context->json()) return context->PrintJson({{"matching_jobs", *count}});
-  std::puts(absl::StrCat(*count).c_str());
+  if (context->json()) context->PrintJson({{"matching_jobs", *count}});
+  context->Say(absl::StrCat(*count));
+  if (HasDefaultState(arguments)) SayIfOtherStatesMatch(context, *jobs);
 }
 
 void ListJobs(CliContext* context, const InspectArguments& arguments) {
@@ -241,7 +248,9 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
     if (response->next_page_token().empty()) break;
     request.set_page_token(response->next_page_token());
   }
-  if (context->json()) return context->PrintJson(jobs);
+  if (context->json()) context->PrintJson(jobs);
+  if (HasDefaultState(arguments)) SayIfOtherStatesMatch(context, request);
+  if (context->json()) return;
   if (left == arguments.limit && request.filter().outcome() == v1::JOB_OUTCOME_FAILED) {
     std::fputs("holdfast: only children end as failed. Other failed jobs have the --state buried\n",
                stderr);

@@ -52,6 +52,19 @@ class QueueFormsTest(HabitsCase):
         done = self.cli("work", "--queue", "a", "--queue", "b", "--max-jobs", 2, "--", "true")
         self.assertEqual(self.cli("jobs", "count", "b").stdout, "0\n", done.stderr)
 
+    def test_a_list_without_a_state_counts_the_jobs_that_it_leaves_out(self) -> None:
+        for group in "a", "a", "b":
+            self.bury("mail", "--group", group)
+        self.cli("enqueue", "mail", "x", "--group", "b", "--delay", "1h")
+        self.cli("enqueue", "mail", "x", "--group", "c")
+        for command in "list", "count":
+            for flags, others in (("", "1 delayed, 3 buried"), ("--format json", "1 delayed, 3 b"),
+                                  ("--group a", "2 buried. .*jobs delete takes the buried")):
+                self.assertRegex(self.error(f"jobs {command} mail {flags}", 0), f": {others}")
+            for flags in "--group c", "--state ready", "--state buried":
+                self.assertEqual(self.error(f"jobs {command} mail {flags}", 0), "")
+        self.assertIn("up to 3 buried", self.error("jobs list mail --group a --stale", 0))
+
     def test_a_key_deletes_one_job_in_either_form(self) -> None:
         self.bury("mail")
         job = self.bury("mail", "--dedup-key", "k")
