@@ -65,6 +65,7 @@ struct BackupArguments {
   std::string config_file;
   uint64_t node_id = 1;
   uint32_t generation = 1;
+  uint32_t round = 1;
   FounderFlags founders;
   std::vector<std::string> queues;
   bool resume_pushing = false;
@@ -414,15 +415,23 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   WarnIfNoCut(reader.header());
   context->NeverRejectWarnings();  // it copies what was there, and must not stop halfway
+  context->TakeOverWarnings("duplicate_of_removed_job");  // its advice is for producers
   PushRestorer pushes(&context->client(), arguments.pushes());
   QueueRestorer restorer(
       &context->client(), &catalog, &pushes, reader.header().cluster_id(),
       LogDuration::Micros(reader.header().wall_shift_micros()),
       {arguments.queues.begin(), arguments.queues.end()},
-      arguments.restart_workflows ? RestoredRoots::kRestart : RestoredRoots::kSkip);
+      arguments.restart_workflows ? RestoredRoots::kRestart : RestoredRoots::kSkip,
+      arguments.round);
   absl::Status status = ReadWholeBackup(&reader, &restorer).status();
   if (status.ok()) status = restorer.Finish();
   const QueueRestorer::Counts& counts = restorer.counts();
+  if (counts.restored_before > 0) {
+    WarnOfBackup(absl::StrCat(
+        "jobs that were restored before are not added again, even if they have left the queue. To "
+        "get those back, including any that have run, repeat this with --round ",
+        arguments.round + 1, " (jobs: ", counts.restored_before, ")"));
+  }
   WarnOfLosses(counts);
   WarnOfPushLosses(counts, pushes);
   for (const std::string& line : restorer.omissions().Describe(&context->client())) {
@@ -512,6 +521,12 @@ void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
                    "Add only these queues to the cluster at --endpoint; safe to run again")
       ->delimiter(',')
       ->excludes(data_dir);
+  restore
+      ->add_option("--round", arguments->round,
+                   "Raise it to add restored jobs again, if they have left the queue since")
+      ->capture_default_str()
+      ->check(CLI::Range(1u, 100u))
+      ->needs("--queue");
   restore->add_flag("--resume-pushing", arguments->resume_pushing,
                     "Let push queues call their URLs at once; default: they come back paused");
   restore

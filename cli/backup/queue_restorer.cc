@@ -155,6 +155,7 @@ absl::StatusOr<bool> QueueRestorer::OpenTarget(const std::string& name) {
   if (absl::IsNotFound(running.status())) return false;
   RETURN_IF_ERROR(running.status());
   target.queue = *running;
+  target.had_jobs = running->counts().total_enqueued() > running->counts().total_deleted();
   return true;
 }
 
@@ -230,7 +231,7 @@ absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
   if (!names_.contains(row.queue) || row.state == BatchState::kFinished) return absl::OkStatus();
   if (row.is_strict)
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(row.queue, "has a strict batch", client_));
-  RestoredBatch& batch = batches_.emplace_back(cluster_id_, row);
+  RestoredBatch& batch = batches_.emplace_back(key_prefix_, row);
   shard_batches_[id] = &batch;
   return batch.LookUp(client_);
 }
@@ -397,6 +398,29 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> QueueRestorer::HasEarlierCopy(const Target& target, JobId id) const {
+  for (uint32_t round = round_ - 1; round > 0 && target.had_jobs; --round) {
+    v1::PeekRequest request;
+    request.set_view(v1::JOB_VIEW_BASIC);
+    request.mutable_key()->set_queue(target.request.queue());
+    request.mutable_key()->set_dedup_key(
+        absl::StrCat(RestoreKeyPrefix(cluster_id_, round), id.value()));
+    const absl::StatusOr<v1::PeekResponse> found = client_->Call(&JobStub::Peek, request);
+    if (absl::IsNotFound(found.status())) continue;
+    RETURN_IF_ERROR(found.status());
+    if (found->has_job()) return true;
+  }
+  return false;
+}
+
+absl::Status QueueRestorer::MarkEarlierCopies() {
+  for (SavedJob& job : jobs_) {
+    if (job.still_there) continue;
+    ASSIGN_OR_RETURN(job.still_there, HasEarlierCopy(*job.target, job.id));
+  }
+  return absl::OkStatus();
+}
+
 void QueueRestorer::FindHeldGroups() {
   holds_found_ = absl::Now();
   for (const SavedJob& job : jobs_) {
@@ -431,7 +455,7 @@ v1::JobSpec QueueRestorer::ToSpec(const SavedJob& job, const PayloadView& payloa
     *spec.mutable_ttl() = ToProto(std::max(ttl, kShortestSpan));
   }
   spec.set_buried(job.state == JobState::kBuried || ttl < kShortestSpan);
-  SetRestoreKey(cluster_id_, absl::StrCat(job.id.value()), &spec);
+  SetRestoreKey(key_prefix_, absl::StrCat(job.id.value()), &spec);
   return spec;
 }
 
@@ -443,6 +467,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
   if (job == nullptr) return absl::OkStatus();
   if (!std::exchange(originals_marked_, true)) {
     for (const auto& [queue, target] : shard_targets_) RETURN_IF_ERROR(MarkOriginals(*target));
+    RETURN_IF_ERROR(MarkEarlierCopies());
     FindHeldGroups();
   }
   RETURN_IF_ERROR(AddHeldBack(id.value()));
@@ -572,6 +597,12 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
   const std::string name(lane.target);
   if (!targets_.contains(name)) RETURN_IF_ERROR(OpenTarget(name).status());
   Target& target = targets_[name];
+  ASSIGN_OR_RETURN(const bool still_there, HasEarlierCopy(target, entry.job.id));
+  if (still_there) {
+    ++counts_.still_there;
+    if (entry.batch != nullptr) entry.batch->NoteKnown();
+    return absl::OkStatus();
+  }
   const auto now = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()) - wall_shift_.micros());
   ASSIGN_OR_RETURN(
       const std::string bytes,
@@ -596,7 +627,7 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
       !spec.group().empty() && target.queue.group_failure() > v1::GROUP_FAILURE_NEXT) {
     target.held_groups[spec.group()] = FromProto(spec.delay());
   }
-  SetRestoreKey(cluster_id_, absl::StrCat(entry.job.id.value()), &spec);
+  SetRestoreKey(key_prefix_, absl::StrCat(entry.job.id.value()), &spec);
   // The statuses become a receipt only on arrival. An entry with an ending has a note in any case.
   const bool has_statuses =
       entry.job.note_bytes != 0 &&

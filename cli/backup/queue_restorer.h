@@ -1,6 +1,7 @@
 // Adds some queues of a backup to a running cluster, through the public API.
 //
-// Each job gets a dedup key made of its old cluster and id, so a second run adds nothing. One
+// Each job gets a dedup key made of its old cluster, its old id and the round, so a second run adds
+// nothing. A later round adds the job again, unless the queue still has it from an earlier one. One
 // request is in flight at a time, which keeps the jobs' order even across retries.
 //
 // The API cannot add a job that waits for a retry. If such a job held its group, all jobs of the
@@ -44,6 +45,7 @@
 #include "cli/backup/push_restorer.h"
 #include "cli/backup/restore_omissions.h"
 #include "cli/backup/restored_batch.h"
+#include "cli/backup/restored_spec.h"
 #include "client/client.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/group_record.h"
@@ -67,8 +69,8 @@ class QueueRestorer final : public BackupVisitor {
  public:
   struct Counts {
     uint64_t restored = 0;
-    uint64_t restored_before = 0;  // by an earlier run
-    uint64_t still_there = 0;      // the queue has the original job
+    uint64_t restored_before = 0;  // by an earlier run of this round
+    uint64_t still_there = 0;      // the queue has the original, or an earlier round's copy
     uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
     uint64_t origins_lost = 0;     // restored jobs whose payload had a Provenance
     uint64_t oversized = 0;        // left out
@@ -90,14 +92,16 @@ class QueueRestorer final : public BackupVisitor {
   // `census` has seen the whole backup. `cluster_id` and `wall_shift`: from the backup's header.
   QueueRestorer(Client* client, const OutboxCensus* census, PushRestorer* pushes,
                 std::string cluster_id, LogDuration wall_shift, std::set<std::string> names,
-                RestoredRoots roots)
+                RestoredRoots roots, uint32_t round)
       : client_(client),
         census_(census),
         pushes_(pushes),
         cluster_id_(std::move(cluster_id)),
         wall_shift_(wall_shift),
         names_(std::move(names)),
-        roots_(roots) {}
+        roots_(roots),
+        round_(round),
+        key_prefix_(RestoreKeyPrefix(cluster_id_, round)) {}
 
   absl::Status OnQueue(const QueueRecord& queue) override;
   absl::Status OnSchedule(const ScheduleKey& key) override;
@@ -126,6 +130,7 @@ class QueueRestorer final : public BackupVisitor {
     v1::Queue queue;  // as the running cluster has it
     v1::EnqueueRequest request;
     bool is_original = false;                           // the backup is of this very queue
+    bool had_jobs = false;                              // before this run
     RestoredBatch* batch = nullptr;                     // of all jobs in the request
     std::vector<Losses> losses;                         // for each job in the request
     std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
@@ -182,6 +187,9 @@ class QueueRestorer final : public BackupVisitor {
   // Makes one call for each job that is not marked yet.
   absl::Status MarkById(const Target& target);
   void MarkIfOriginal(const v1::Job& job);
+  // Makes one call for each earlier round, unless the queue was empty.
+  absl::StatusOr<bool> HasEarlierCopy(const Target& target, JobId id) const;
+  absl::Status MarkEarlierCopies();
   // REQUIRES: the originals are marked.
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
@@ -203,6 +211,8 @@ class QueueRestorer final : public BackupVisitor {
   const LogDuration wall_shift_;
   const std::set<std::string> names_;
   const RestoredRoots roots_;
+  const uint32_t round_;  // from 1
+  const std::string key_prefix_;
   Counts counts_;
   absl::Status full_group_;  // the first rejection by one
   bool knows_group_caps_ = false;

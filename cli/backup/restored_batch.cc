@@ -79,7 +79,7 @@ absl::StatusOr<v1::FollowUp> RestoredBatch::FollowUpOf(const std::string& bytes,
   // Without jobs, nothing else tells a later run that the batch has been restored and has gone.
   if (!has_added_ && !has_known_ && row_.state != BatchState::kOpen &&
       bytes.size() <= kKeyedFollowUpBytesMax) {
-    SetRestoreKey(cluster_id_, PartOfBatch(row_, role), follow_up.mutable_job());
+    SetRestoreKey(key_prefix_, PartOfBatch(row_, role), follow_up.mutable_job());
   }
   return follow_up;
 }
@@ -90,7 +90,7 @@ absl::Status RestoredBatch::RuleOutSuccess(Client* client) const {
   v1::EnqueueRequest request = Request();
   v1::JobSpec* const spec = request.add_jobs();
   *spec->mutable_delay() = ToProto(kLongestSpan);
-  SetRestoreKey(cluster_id_, PartOfBatch(row_, "failed"), spec);
+  SetRestoreKey(key_prefix_, PartOfBatch(row_, "failed"), spec);
   ASSIGN_OR_RETURN(const v1::EnqueueResponse response,
                    client->Call(&v1::Holdfast::Stub::Enqueue, request));
   v1::DeleteJobsRequest deletion;

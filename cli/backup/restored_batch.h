@@ -25,8 +25,8 @@ namespace holdfast {
 
 class RestoredBatch {
  public:
-  RestoredBatch(std::string cluster_id, BatchRow row)
-      : cluster_id_(std::move(cluster_id)), row_(std::move(row)) {}
+  RestoredBatch(std::string key_prefix, BatchRow row)
+      : key_prefix_(std::move(key_prefix)), row_(std::move(row)) {}
 
   // Looks for a batch of this name in the running cluster. Call it first.
   absl::Status LookUp(Client* client);
@@ -63,7 +63,7 @@ class RestoredBatch {
   absl::Status RuleOutSuccess(Client* client) const;
   absl::Status Complete(Client* client) const;
 
-  const std::string cluster_id_;
+  const std::string key_prefix_;
   const BatchRow row_;
   Found found_ = Found::kNothing;
   uint64_t buried_ = 0;

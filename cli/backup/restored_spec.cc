@@ -65,9 +65,13 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
   return spec;
 }
 
-void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec) {
-  spec->set_dedup_key(
-      absl::StrCat(kRestoreKeyPrefix, std::string(cluster_id), ":", std::string(name)));
+std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round) {
+  return absl::StrCat(kRestoreKeyPrefix, std::string(cluster_id),
+                      round == 1 ? "" : absl::StrCat("/", round), ":");
+}
+
+void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec) {
+  spec->set_dedup_key(std::string(prefix).append(name));
   *spec->mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
   spec->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   spec->clear_on_repeat();

@@ -5,6 +5,8 @@
 #ifndef HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 #define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 
+#include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "absl/time/time.h"
@@ -30,9 +32,11 @@ bool MatchesAcrossClockSteps(const google::protobuf::Timestamp& time, LogTime sa
 v1::JobSpec SpecOfPayload(const PayloadView& payload);
 // The job as its queue would get it. A job that must not expire gets the longest ttl.
 v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
-// Replaces the job's dedup key with one that keeps a later restore from adding it again. `name`
+// The start of the dedup keys that one round of restores gives to the jobs of a cluster's backups.
+std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round);
+// Replaces the job's dedup key with one that keeps its round from adding it again. `name`
 // stands for the job in the cluster that was backed up.
-void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec);
+void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec);
 
 // REQUIRES: the payload comes from DecodePayload, which has checked it.
 Provenance ProvenanceOfSaved(const PayloadView& payload);

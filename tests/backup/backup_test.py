@@ -290,6 +290,23 @@ class Queues(Case):
                          {"restored": 3, "restored_before": 1, "still_there": 2})
         self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
 
+    def test_a_higher_round_undoes_another_purge_without_doubling(self) -> None:
+        server = self.source()
+        self.lab.back_up(server, "backup")
+        server.call("PurgeQueue", queue="mail")
+        self.assertEqual(self.restore(server, "mail"), {"restored": 6})
+        for number in 2, 3:
+            server.call("PurgeQueue", queue="mail", states=[v1.JOB_STATE_READY])
+            _, said = self.lab.run("backup", "restore", "backup", "--endpoint", server.address,
+                                   "--queue", "mail", "--round", str(number - 1))
+            self.assertIn(f"repeat this with --round {number} ", said)
+            self.assertNotIn("new keys", said)
+            self.assertEqual(server.jobs("mail"), [])
+            for added in "restored", "restored_before":
+                self.assertEqual(self.restore(server, "mail", "--round", str(number)),
+                                 {added: 4, "still_there": 2})
+            self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
+
     def test_job_that_changes_state_during_the_restore_is_not_doubled(self) -> None:
         server = self.lab.start("source", "--shards", "1").wait_ready()
         server.enqueue("mail", {"body": b"lost"}, {"body": b"running"})
