@@ -150,7 +150,8 @@ bool CheckCommandExists(CLI::App& app, int argc, const char* const* argv, CliCon
       const std::vector<std::string> before(argv + 1, argv + at);
       // CommandAt takes a mistyped switch for a flag with a value, and so skips the command.
       std::string hint = SuggestFlag(before, commands.front().flags);
-      if (hint.empty()) hint = SuggestCommand(commands, parent_path, word);
+      const std::string next = at + 1 < argc ? argv[at + 1] : "";
+      if (hint.empty()) hint = SuggestCommand(commands, parent_path, word, next);
       std::fputs(hint.c_str(), stderr);
       return false;
     }

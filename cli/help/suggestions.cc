@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/closest_name.h"
@@ -70,7 +71,7 @@ std::vector<std::string> CommandsNamed(const std::vector<CommandNames>& commands
 }  // namespace
 
 std::string SuggestCommand(const std::vector<CommandNames>& commands, const std::string& parent,
-                           const std::string& word) {
+                           const std::string& word, const std::string& next) {
   const CommandNames* const names = CommandWithPath(commands, parent);
   if (names == nullptr) return "";
   std::vector<std::string> paths = CommandsNamed(commands, word);
@@ -79,6 +80,10 @@ std::string SuggestCommand(const std::vector<CommandNames>& commands, const std:
   }
   for (const CommandSynonym& task : kTaskWords) {
     if (word == task.typed) paths.assign(1, absl::StrCat("holdfast ", task.meant));
+  }
+  // `jobs retry` takes a queue.
+  if (!next.empty() && absl::c_all_of(next, absl::ascii_isdigit)) {
+    absl::c_replace(paths, std::string("holdfast jobs retry"), "holdfast jobs kick " + next);
   }
   if (paths.empty()) return "";
   return absl::StrCat("holdfast: did you mean '", absl::StrJoin(paths, "' or '"), "'?\n");

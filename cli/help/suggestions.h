@@ -12,9 +12,10 @@
 namespace holdfast {
 
 // For `word`, which is not a subcommand of `parent`. Suggests the subcommand that has this meaning
-// or a similar spelling, or else up to three commands with this name under other parents.
+// or a similar spelling, or else up to three commands with this name under other parents. `next`
+// is the following word, or empty.
 std::string SuggestCommand(const std::vector<CommandNames>& commands, const std::string& parent,
-                           const std::string& word);
+                           const std::string& word, const std::string& next);
 
 // For the first of `arguments` that is not one of `flags`, but close to one. Ignores everything
 // after "--", and never repeats a flag's value, which may be a secret.

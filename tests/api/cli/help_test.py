@@ -118,6 +118,8 @@ class SuggestionTest(unittest.TestCase):
             "queue create mail": "queue set",
             "jobs get 17": "jobs show",
             "retry --queue mail": "jobs retry",
+            "retry 17": "jobs kick 17",
+            "queue retry 17": "jobs kick 17",
             "queue pause mail": "pause",
             "logs 17": "jobs log",
             "jobs tail 17": "jobs log",
