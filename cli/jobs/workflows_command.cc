@@ -18,6 +18,7 @@
 #include "cli/flags/values.h"
 #include "cli/jobs/task_commands.h"
 #include "cli/jobs/workflow_tree.h"
+#include "cli/output/history_output.h"
 #include "cli/output/job_output.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 
@@ -34,7 +35,8 @@ struct WorkflowsArguments {
 
 const char* WorkflowStateWord(const v1::Job& job) {
   if (job.state() == v1::JOB_STATE_DELAYED) return "waiting";
-  return job.has_end() || job.state() == v1::JOB_STATE_BURIED ? "failed" : "running";
+  if (job.has_end()) return job.end().outcome() == v1::JOB_OUTCOME_FAILED ? "failed" : "finished";
+  return job.state() == v1::JOB_STATE_BURIED ? "failed" : "running";
 }
 
 std::string WorkflowWaitText(const v1::Job& job) {
@@ -56,7 +58,10 @@ std::string WorkflowDetailCell(const v1::Job& job) {
     const v1::FailureRecord& record = *job.failure_records().rbegin();
     failure = ShortErrorText(record.type(), record.message());
   }
-  if (job.has_end()) return failure;
+  if (job.has_end()) {
+    const v1::JobOutcome outcome = job.end().outcome();
+    return outcome == v1::JOB_OUTCOME_FAILED ? failure : JobOutcomeText(outcome);
+  }
   if (job.state() == v1::JOB_STATE_BURIED) {
     const bool has_expired = job.buried_reason() == v1::BURIED_REASON_EXPIRED;
     return failure.empty() || has_expired ? ReasonText(job.buried_reason()) : failure;
@@ -137,6 +142,10 @@ std::string WorkflowsNotes(const manage::v1::ListWorkflowsResponse& list,
         "unavailable. To see one: holdfast workflows QUEUE\n";
   }
   if (!notes.empty() || !list.jobs().empty()) return notes;
+  if (arguments.state == "finished") {
+    return "holdfast: no finished workflows. One is listed only if it or its queue has "
+           "--keep-finished\n";
+  }
   return absl::StrCat("holdfast: no ", arguments.state, arguments.state.empty() ? "" : " ",
                       "workflows. A workflow is listed from its first step until it is done\n");
 }
@@ -166,8 +175,10 @@ void AddWorkflowsCommand(CLI::App* app, CliContext* context) {
   const auto arguments = std::make_shared<WorkflowsArguments>();
   command->add_option("queue,--queue", arguments->queue, "Queue; default: all")
       ->check(CheckNameArgument);
-  command->add_option("--state", arguments->state, "Only workflows in this state")
-      ->check(CLI::IsMember({"running", "waiting", "failed"}));
+  command
+      ->add_option("--state", arguments->state,
+                   "Only workflows in this state; finished ones need a record")
+      ->check(CLI::IsMember({"running", "waiting", "failed", "finished"}));
   command->add_option("--limit", arguments->limit, "Maximum number of workflows")
       ->capture_default_str()
       ->check(CLI::Range(1u, 1'000'000u));

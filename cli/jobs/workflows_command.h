@@ -1,4 +1,4 @@
-// `holdfast workflows`: lists the running, waiting and failed workflows.
+// `holdfast workflows`: lists workflows by their state.
 
 #ifndef HOLDFAST_CLI_JOBS_WORKFLOWS_COMMAND_H_
 #define HOLDFAST_CLI_JOBS_WORKFLOWS_COMMAND_H_

@@ -95,4 +95,6 @@ test('workflows are listed by state and across pages', async (t) => {
     assert.deepEqual(await ids(), [failed, ...waiting]);
     cut.mock.restore();
   }
+  await hf.cancelJob(waiting[0]);
+  assert.deepEqual(await ids('flows', 'finished'), [waiting[0]]);
 });

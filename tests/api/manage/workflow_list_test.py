@@ -77,6 +77,26 @@ class WorkflowList(unittest.TestCase):
         for queue in "flows", "":
             self.assertEqual(self.listed(node, queue), [parent])
 
+    def test_finished_workflows_are_listed_on_request_with_the_newest_first(self) -> None:
+        node = start_node(self)
+        node.call("Delete", leases=[add_running(node, "flows")])  # leaves no record
+        running = add_running(node, "flows")["job_id"]
+        self.assertIn("--keep-finished", node.cli("workflows", "--state", "finished").stderr)
+        node.call("UpdateQueue", queue={"name": "flows", "keep_finished": "3600s"})
+        done, cancelled = (add_running(node, "flows") for _ in range(2))
+        node.call("Delete", leases=[done])
+        node.cli("jobs", "cancel", cancelled["job_id"])
+        node.call("Enqueue", queue="flows", jobs=[{}])
+        node.call("Delete", leases=[node.call("Reserve", queues=["flows"])["jobs"][0]["lease"]])
+        for queue, size in ("flows", 1), ("", 0):
+            self.assertEqual(
+                self.listed(node, queue, state="WORKFLOW_STATE_FINISHED", page_size=size),
+                [cancelled["job_id"], done["job_id"]])
+            self.assertEqual(self.listed(node, queue, state="WORKFLOW_STATE_FAILED"), [])
+            self.assertEqual(self.listed(node, queue, page_size=size), [running])
+        self.assertRegex(node.cli("workflows", "--state", "finished").stdout,
+                         "finished .* cancelled\n.* finished .* done\n$")
+
     def test_queues_share_a_page_and_those_with_more_are_named(self) -> None:
         node = start_node(self)
         ids = {queue: [add_running(node, queue)["job_id"] for _ in range(count)]

@@ -892,8 +892,9 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     def list_workflows(self, queue: str = "", *, state: str | None = None) -> Iterator[JobInfo]:
         """The jobs that have steps and no parent, in one queue or in all.
 
-        state: "running", "waiting" or "failed". A waiting workflow waits for children, a timer, a
-        message or a retry. The jobs have no body, attributes or dedup_key: use get_job for those.
+        state: "running", "waiting", "failed" or "finished"; by default the first three. A waiting
+        workflow waits for children, a timer, a message or a retry. A finished one needs a record.
+        The jobs have no body, attributes or dedup_key: use get_job for those.
         A workflow that changes its state meanwhile may be missed, or be listed twice.
         """
         yield from _history.list_workflows(self, queue, state)

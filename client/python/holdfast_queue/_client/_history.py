@@ -27,7 +27,7 @@ from ._queues import list_queues
 
 KEEP_S = 300.0  # A wait or a cancel keeps the job's record for at least this long.
 UNCHANGED: Any = ...  # None is valid data.
-_WORKFLOW_STATES = ("running", "waiting", "failed")
+_WORKFLOW_STATES = ("running", "waiting", "failed", "finished")
 
 
 def get_job(

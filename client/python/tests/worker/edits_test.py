@@ -108,6 +108,8 @@ class WorkflowListTest(NodeTest):
                 return [job.id async for job in client.list_workflows(state="failed")]
 
         self.assertEqual(asyncio.run(list_failed()), [failed])
+        hf.cancel_job(waiting[0])
+        self.assertEqual(ids(queue, state="finished"), waiting[:1])
 
 
 if __name__ == "__main__":

@@ -40,12 +40,13 @@ struct WorkflowSource {
   bool finished = false;
 };
 // In the order of a page. A workflow that is ready again is old, and a suspended one is due last.
-constexpr std::array<WorkflowSource, 5> kWorkflowSources = {{
+constexpr std::array<WorkflowSource, 6> kWorkflowSources = {{
     {manage::v1::WORKFLOW_STATE_FAILED, JobState::kBuried, SetOrder::kDescending},
     {manage::v1::WORKFLOW_STATE_FAILED, JobState::kBuried, SetOrder::kDescending, true},
     {manage::v1::WORKFLOW_STATE_RUNNING, JobState::kReserved, SetOrder::kAscending},
     {manage::v1::WORKFLOW_STATE_RUNNING, JobState::kReady, SetOrder::kAscending},
     {manage::v1::WORKFLOW_STATE_WAITING, JobState::kDelayed, SetOrder::kDescending},
+    {manage::v1::WORKFLOW_STATE_FINISHED, JobState::kBuried, SetOrder::kDescending, true},
 }};
 
 struct WorkflowSet {
@@ -61,8 +62,10 @@ struct WorkflowSet {
 };
 
 bool IsWantedSource(const ListWorkflowsRequest& request, size_t source) {
-  return request.state() == manage::v1::WORKFLOW_STATE_UNSPECIFIED ||
-         request.state() == kWorkflowSources[source].shown_as;
+  const manage::v1::WorkflowState state = kWorkflowSources[source].shown_as;
+  return request.state() == manage::v1::WORKFLOW_STATE_UNSPECIFIED
+             ? state != manage::v1::WORKFLOW_STATE_FINISHED
+             : state == request.state();
 }
 
 // Examines up to `scan_limit` jobs, until it has `roots_max` workflows.
@@ -76,9 +79,11 @@ std::optional<Failure> ScanWorkflowSet(BlockingEngine* engine, uint32_t scan_lim
                               .order = source.order,
                               .finished = source.finished,
                               .with_notes = !source.finished};  // results can be large
+  const bool wants_failed_records =
+      source.finished && source.shown_as == manage::v1::WORKFLOW_STATE_FAILED;
   const JobScan scan = ScanJobs(engine, query, JobMatcher(), scan_limit, [&](JobView& view) {
     if (!IsInWorkflow(view.job) || view.job.kin.depth != 0) return true;
-    if (source.finished && view.job.ending != Ending::kFailed) return true;
+    if (wants_failed_records && view.job.ending != Ending::kFailed) return true;
     if (set->roots.size() == roots_max) return false;
     set->roots.push_back(std::move(view));
     return true;
@@ -229,7 +234,8 @@ std::optional<Failure> ListRootWorkflows(BlockingEngine* engine, const auth::Cal
   uint32_t page_size = 0;
   if (auto violation = CheckPageSize(request.page_size(), &page_size)) return FailureOf(*violation);
   if (!manage::v1::WorkflowState_IsValid(request.state())) {
-    return FailureOf(FieldError{"state", "is not a WorkflowState (RUNNING, WAITING, FAILED)"});
+    return FailureOf(
+        FieldError{"state", "is not a WorkflowState (RUNNING, WAITING, FAILED, FINISHED)"});
   }
   return request.queue().empty() ? ListWorkflowsOfAll(engine, caller, request, page_size, response)
                                  : ListWorkflowsOfQueue(engine, request, page_size, response);

@@ -65,8 +65,11 @@ export interface SendOptions {
 }
 
 export interface ListWorkflowsOptions {
-  /** A waiting workflow waits for children, a timer, a message or a retry. By default all. */
-  state?: 'running' | 'waiting' | 'failed';
+  /**
+   * A waiting workflow waits for children, a timer, a message or a retry. A finished one needs a
+   * record. By default all but the finished ones.
+   */
+  state?: 'running' | 'waiting' | 'failed' | 'finished';
 }
 
 const LIST_OPTIONS = new OptionNames<ListWorkflowsOptions>('listWorkflows', ['state']);
@@ -74,6 +77,7 @@ const STATES = {
   running: WorkflowState.RUNNING,
   waiting: WorkflowState.WAITING,
   failed: WorkflowState.FAILED,
+  finished: WorkflowState.FINISHED,
 };
 const SEND_OPTIONS = new OptionNames<SendOptions>('send', ['messageId', 'orEnqueue']);
 const KINDS: Readonly<Partial<Record<StepKind, StepInfo['kind']>>> = {
