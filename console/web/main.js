@@ -3,9 +3,10 @@
 import { call, messageOf } from './lib/api.js';
 import { byId, h, revealCurrentTabs, show } from './lib/dom.js';
 import { capitalize, visibleText } from './lib/format.js';
-import { rowsNow, stopRegions } from './lib/live.js';
+import { rowsNow, stopRegions, viewSignal } from './lib/live.js';
 import { go, href, route } from './lib/route.js';
 import { setClock, updateTimes } from './lib/time.js';
+import { findGroup } from './actions/group_everywhere.js';
 import { editSettings } from './actions/settings.js';
 import { button } from './parts/buttons.js';
 import { banner, heading, tab } from './parts/elements.js';
@@ -13,7 +14,7 @@ import { notifyOfWarnings } from './parts/notices.js';
 import { batchesView, batchView } from './views/batches.js';
 import { clusterView } from './views/cluster.js';
 import { failuresView } from './views/failures.js';
-import { findView } from './views/find.js';
+import { findView, JOB_ID } from './views/find.js';
 import { followUpsView } from './views/follow_ups.js';
 import { groupView } from './views/group.js';
 import { groupsView } from './views/groups.js';
@@ -104,6 +105,18 @@ function drawView() {
   scrollTo(0, 0);
 }
 
+/**
+ * Tenants often have numbers for names, so this opens the job only if no group can be meant.
+ * @param {string} text
+ * @param {string} [queue]
+ */
+async function findNumber(text, queue) {
+  const view = viewSignal();
+  const found = await findGroup(text).catch(() => undefined);
+  const isOnlyJob = found?.isComplete && found.groups.length === 0;
+  if (!view.aborted) go(isOnlyJob ? href('job', { id: text }) : href('find', { text, queue }));
+}
+
 /** @param {SubmitEvent} event */
 function find(event) {
   event.preventDefault();
@@ -113,7 +126,7 @@ function find(event) {
   const [, name] = /^group:\s*(.+)$/i.exec(text) ?? [];
   if (name) go(href('group', { name }));
   else if (key) go(href('key', { queue, key }));
-  else if (/^[1-9]\d{0,15}$/.test(text)) go(href('job', { id: text }));
+  else if (JOB_ID.test(text)) void findNumber(text, queue);
   else if (text) go(href('find', { text, queue }));
 }
 

@@ -82,6 +82,46 @@ async function actionsTouchOnlyTheirJobs() {
   assert.deepEqual(await server.counts(queue), { ready: 1, buried: 2 });
 }
 
+async function bodiesHaveRoom() {
+  const queue = 'crowded';
+  const body = JSON.stringify({ text: 'word '.repeat(35), end: 'last' });
+  const failure = { type: 'Timeout', message: 'no response from the server '.repeat(5) };
+  const attributes = { customer: 'a customer with a long name', region: 'eu-central', a: MARKUP };
+  await server.fail(queue, [body], failure, { group: 'some-tenant', attributes });
+  await user.open('queue', { queue, state: 'buried' });
+  const cell = page.locator('td[data-label=Body]');
+  await user.sees(body, cell);
+  await user.sees(MARKUP, cell);
+  const widths = await page.locator('td').evaluateAll((all) => all.map((it) => it.clientWidth));
+  const width = await cell.evaluate((it) => it.clientWidth);
+  assert(width >= 300 && width === Math.max(...widths), `${width} among ${widths}`);
+  assert(await page.locator('.table').evaluate((it) => it.scrollWidth <= it.clientWidth));
+}
+
+async function rareFiltersAreFolded() {
+  const queue = 'folded';
+  await server.enqueue(queue, ['north pole', 'far north']);
+  await user.open('queue', { queue, state: 'ready', body: 'north' });
+  assert.equal(await user.field('Body starts with').isVisible(), false);
+  await page.getByText('More filters').press('Enter');
+  await user.fill({ 'Body starts with': 'far' });
+  await page.keyboard.press('Enter');
+  await user.sees('1 job of 2 examined');
+  for (const [name, label] of [
+    ['prefix', 'Body starts with'],
+    ['batch', 'In batch'],
+    ['failures', 'Failures, at least'],
+  ]) {
+    await user.open('queue', { queue, state: 'ready', [name]: '1' });
+    assert(await user.field(label).isVisible(), label);
+  }
+  // A filter that is folded away again still applies.
+  await page.getByText('More filters').click();
+  await user.click('Filter');
+  await user.loaded();
+  assert.match(page.url(), /failures=1/);
+}
+
 async function taskSurvivesACrash() {
   await server.enqueue('slow', Array(1000).fill('x'), { buried: true });
   await user.open('queue', { queue: 'slow', state: 'buried' });
@@ -703,6 +743,8 @@ describe('the console', () => {
     retryOfAGroupSparesLaterJobs,
   );
   it('acts on one job, on selected jobs and on matching jobs', actionsTouchOnlyTheirJobs);
+  it('gives the body the widest column of a crowded list', bodiesHaveRoom);
+  it('folds away the rare filters, unless one is set', rareFiltersAreFolded);
   it('recovers from a crash of the node, and cancels its task', taskSurvivesACrash);
   it('does not move rows under the pointer', rowsHoldStill);
   it('finds and opens a job by keyboard', keyboardFindsJobs);

@@ -109,7 +109,10 @@ async function addWorkflow() {
   };
   const [suspend, done] = /** @type {const} */ (['COMPLETE_MODE_SUSPEND', 'COMPLETE_MODE_DELETE']);
   await server.shell('holdfast queue set payments --backoff-min 1s');
-  const [id] = await server.enqueue('orders', bodies(1), job);
+  const [id] = await server.enqueue('orders', ['{"order":1042}'], {
+    ...job,
+    dedup_key: 'order-1042',
+  });
   await pause(600);
   await work('orders', 900, {
     mode: suspend,

@@ -160,6 +160,32 @@ async function backlogIsSummedOverQueues() {
   await user.sees('6 jobs in 2 queues');
 }
 
+async function numberFindsJobAndTenant() {
+  await server.enqueue('numbers', Array(42).fill('x')); // another test has the group 42
+  const [id, gone] = await server.enqueue('numbers', ['the job', 'short-lived']);
+  await user.find(id);
+  await user.sees(`Job ${id}`, page.locator('h1'));
+
+  for (const group of [id, gone]) await server.enqueue('accounts', ['x'], { group });
+  await user.open('overview');
+  await user.find(id);
+  await user.sees(`Group ${id}`);
+  await user.sees('Pause in all queues');
+  await user.click(id, user.row('the job'));
+  await user.sees(`Job ${id}`, page.locator('h1'));
+
+  await server.call('Holdfast/DeleteJobs', { job_ids: [gone] });
+  await user.find(gone);
+  await user.sees(`Group ${gone}`);
+  await user.sees('has a job with this id');
+
+  // The tenant may be on the missing shard.
+  await respondWith('ListGroups', { groups: [], missing_shards: [3] });
+  await user.find(id);
+  await user.sees('Not all queues could be searched');
+  await user.sees('the job');
+}
+
 async function partialListsSaySo() {
   const jobs = Array.from({ length: 60 }, (_, i) => ({ group: `t${i}` }));
   await server.call('Holdfast/Enqueue', { queue: 'many', jobs });
@@ -278,6 +304,7 @@ describe('the console with tenants and edits', () => {
   after(() => Promise.all([browser.close(), server.kill()]));
 
   it('ranks a tenant by its jobs in all queues', backlogIsSummedOverQueues);
+  it('offers both the job and the tenant for a number', numberFindsJobAndTenant);
   it('changes only the bytes and attributes that were edited', editKeepsUntouchedBytes);
   it('repeats an edit under the same request id', repeatedEditLeavesOneJob);
   it('changes the order of a group only with consent', editAsksBeforeReordering);

@@ -395,6 +395,7 @@ async function batchLinksToItsJobs() {
   await user.sees(`batch ${SHOWN}`);
 
   await user.open('queue', { queue, state: 'ready' });
+  await page.getByText('More filters').click();
   await user.fill({ 'In batch': ` ${HOSTILE} ` });
   await user.click('Filter');
   await user.sees('3 jobs of 4 examined');

@@ -341,6 +341,7 @@ async function messagesTimersAndRestarts() {
   await user.confirm(`Retry job ${id}`);
   await user.sees('Runs again after a retry', step('card'));
 
+  await page.mouse.move(0, 0);
   // The job has five rows before and after this.
   const message = /** @type {const} */ ({ kind: 'STEP_KIND_MESSAGE', name: 'kept' });
   await server.complete('cart', {
@@ -354,6 +355,80 @@ async function messagesTimersAndRestarts() {
   assert.equal(await fact('Unread messages'), '4');
 }
 
+async function approverSeesKeyAndInput() {
+  const key = `key${MARKUP}`;
+  const dialog = page.locator('dialog');
+  const awaitDecision = /** @type {const} */ ({
+    mode: 'COMPLETE_MODE_SUSPEND',
+    wait: { wake_after: 1 },
+  });
+  const receives = /** @type {const} */ ({
+    kind: 'STEP_KIND_NOTE',
+    name: 'receives',
+    result: result('decision'),
+  });
+  await server.enqueue('expenses', [`laptop${MARKUP}${' '.repeat(300)}1900 EUR`], {
+    dedup_key: key,
+  });
+  const id = await server.complete('expenses', { ...awaitDecision, steps: [receives] });
+  const peeks = requestsTo('/Peek');
+  await user.open('workflows', { queue: 'expenses' });
+  await user.sees(key, rows);
+  await user.sees(`laptop${MARKUP}`, rows);
+  await Promise.all([page.waitForResponse('**/ListWorkflows'), user.returnToTab()]);
+  await user.click('Send message');
+  await user.sees(key, dialog);
+  await user.sees('1900 EUR', dialog);
+  assert.equal(peeks.filter(({ body_bytes_max }) => body_bytes_max === 200).length, 1);
+  assert.equal(await page.locator('main img, dialog img').count(), 0);
+  await user.confirm('Send');
+
+  await user.open('workflow', { id });
+  assert.equal(await fact('Key'), key);
+  assert.match(await fact('Input'), /^laptop<img.*1900 EUR$/);
+
+  // After a restart, the body is no longer what the workflow asks about.
+  await server.complete('expenses', {
+    mode: 'COMPLETE_MODE_SUSPEND',
+    unread_messages: 0,
+    steps: [{ kind: 'STEP_KIND_RESTART', name: 'restart', restarts: 1, result: result('yacht') }],
+  });
+  await user.sees('Since the last restart');
+  assert.match(await fact('Input'), /^yacht/);
+  await server.complete('expenses', {
+    ...awaitDecision,
+    unread_messages: 0,
+    steps: [receives],
+    children: [{ step: 'sign', queue: 'managers', job: { body: btoa('a'.repeat(65 << 10)) } }],
+  });
+  await user.click('Send message', step('decision'));
+  await user.sees('yacht', dialog);
+  await user.confirm('Cancel');
+  await user.click('Finish', step('sign'));
+  await user.sees('1 KiB not shown', dialog);
+  await user.confirm('Cancel');
+}
+
+async function finishedWorkflowsAreListed() {
+  const queue = 'trips';
+  await server.enqueue(queue, ['Oslo'], { ...KEEP, dedup_key: 'trip-1' });
+  const { id, lease } = await server.reserve(queue);
+  await server.call('Holdfast/AddSteps', { lease, steps: [value('book')] });
+  await user.open('workflows', { queue, state: 'finished' });
+  await user.sees('only if it keeps a record');
+  await server.call('Holdfast/Delete', { leases: [lease] });
+  const cancelled = await start(queue, [{ step: 'pay', queue: 'fares' }]);
+  await server.call('Holdfast/DeleteJobs', { job_ids: [cancelled] });
+  await user.click('Current');
+  await user.sees('No workflows found');
+  await user.click('Finished');
+  await user.sees(/^2 workflows/);
+  assert.deepEqual(await rows.locator('.badge').allInnerTexts(), ['cancelled', 'done']);
+  await user.click(id, user.row('trip-1'));
+  await user.sees('done', step('book'));
+  assert.deepEqual([await fact('Key'), await fact('Input')], ['trip-1', 'Oslo']);
+}
+
 describe('the console with workflows', () => {
   afterEach(() => assert.deepEqual(user.errors.splice(0), []));
   after(() => Promise.all([browser.close(), server.kill()]));
@@ -362,6 +437,8 @@ describe('the console with workflows', () => {
   it('finishes, retries and cancels children, and shows the record', buttonsFinishRetryAndCancel);
   it('retries a buried root, and replaces its reset step', retryRepeatsAResetStep);
   it('sends a message, repeats a step, and follows a restart', messagesTimersAndRestarts);
+  it('shows an approver the key and the current input', approverSeesKeyAndInput);
+  it('lists finished workflows that have a record', finishedWorkflowsAreListed);
   it('filters records by the outcome failed', recordsFilterByFailed);
   it('bounds the rows and calls for 10,000 steps', tenThousandStepsStayBounded);
   it('shows suspended jobs on the pages of jobs, groups and queues', otherPagesKnowSuspendedJobs);

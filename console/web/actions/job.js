@@ -8,6 +8,7 @@ import { refresh } from '../lib/live.js';
 import { go, href } from '../lib/route.js';
 import { ask } from '../parts/dialog.js';
 import { choice, field, textArea } from '../parts/forms.js';
+import { readInput } from '../parts/job_input.js';
 import { notify } from '../parts/notices.js';
 
 // A cancelled job leaves a record even if history is off.
@@ -98,11 +99,13 @@ function resultOf(text, as) {
 }
 
 /** @param {string} id */
-export function sendMessage(id, awaited = '') {
+export async function sendMessage(id, awaited = '') {
+  const drawInput = await readInput(id);
   ask({
     title: `Send a message to job ${id}`,
     content: [
-      field('Name', 'name', { value: awaited, required: true }),
+      drawInput(),
+      field('Name', 'name', { value: awaited, required: true, autofocus: !awaited }),
       textArea('Data', 'text', '', undefined, { autofocus: Boolean(awaited) }),
       choice('Format', 'as', { json: 'JSON', text: 'Text' }),
     ],
@@ -135,12 +138,14 @@ export function retryStep(id, step) {
 }
 
 /** @param {Api.Job} job */
-export function finishJob({ id, queue }) {
+export async function finishJob({ id, queue }) {
+  const drawInput = await readInput(id);
   ask({
     title: `Finish job ${id}`,
     content: [
+      drawInput(),
       h('p', {}, 'The job ends as done, and its parent gets this result. You cannot undo this.'),
-      textArea('Result', 'text'),
+      textArea('Result', 'text', '', undefined, { autofocus: true }),
       choice('Format', 'as', { text: 'Text', json: 'JSON' }),
     ],
     confirm: `Finish job ${id} of ${queue}`,

@@ -28,6 +28,7 @@ class Region {
   element = box('live stack');
   #content = box('stack');
   #error = h('p', { class: 'banner bad', role: 'alert' });
+  #title = h('h1', {}, 'Could not load this page');
   #loads = 0;
   #timer = 0;
   #draw;
@@ -61,7 +62,11 @@ class Region {
     if (failed) {
       show(this.#error, result);
       this.element.prepend(this.#error);
+      // A region that begins the page draws its heading.
+      if (!this.#content.parentNode && this.element.matches('main > :first-child'))
+        this.element.prepend(this.#title);
     } else {
+      this.#title.remove();
       this.#error.remove();
       patch(this.#content, result, rows ?? rowsNow());
       if (!this.#content.parentNode) {

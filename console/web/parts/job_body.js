@@ -76,14 +76,15 @@ export function attributesPreview(job) {
   const all = attributesOf(job);
   if (all.length === 0) return undefined;
   const part = (/** @type {string} */ text) => h('bdi', {}, shorten(text, ATTRIBUTE_LENGTH_MAX));
-  return [
+  return box(
+    '',
     all
       .slice(0, ATTRIBUTES_SHOWN)
       .map(({ name, text }) =>
         box('attribute', h('code', {}, h('span', { class: 'muted' }, part(name), '='), part(text))),
       ),
     all.length > ATTRIBUTES_SHOWN && note(`and ${all.length - ATTRIBUTES_SHOWN} more`),
-  ];
+  );
 }
 
 /**

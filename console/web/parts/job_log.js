@@ -10,7 +10,7 @@ import { card, note, subheading } from './elements.js';
 function logBlock({ progress, log }) {
   return [
     progress && note('Last progress: ', h('bdi', {}, progress)),
-    h('pre', { class: 'log' }, log),
+    h('pre', { class: 'log', tabindex: 0 }, log),
   ];
 }
 
@@ -21,7 +21,8 @@ function logBlock({ progress, log }) {
 export function stackAndLog(record) {
   const parts = splitStack(record.stack);
   return [
-    parts.stack && h('details', {}, h('summary', {}, 'Stack'), h('pre', {}, parts.stack)),
+    parts.stack &&
+      h('details', {}, h('summary', {}, 'Stack'), h('pre', { tabindex: 0 }, parts.stack)),
     parts.log !== undefined && h('details', {}, h('summary', {}, 'Log'), logBlock(parts)),
   ];
 }

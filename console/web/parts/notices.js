@@ -13,7 +13,7 @@ const SUCCESS_MS = 6_000;
  */
 export function notify(message, tone = 'good') {
   const notices = byId('notices');
-  const notice = box(`banner spread ${tone}`, h('p', {}, message));
+  const notice = box(`banner spread ${tone}`, h('p', { tabindex: 0 }, message));
   notice.append(h('button', { onclick: () => notice.remove() }, 'Dismiss'));
   notices.append(notice);
   if (notices.children.length > NOTICES_MAX)

@@ -10,8 +10,8 @@ import { link, note } from './elements.js';
  * @property {string} title
  * @property {Child} [head] Replaces the title in the table's head.
  * @property {(row: Row) => Child} cell
- * @property {'text' | 'text named' | 'text track' | 'number' | 'tight'} [kind] Only text wraps. On
- *   a phone, text has no title unless it is named.
+ * @property {'text' | `text ${'named' | 'body' | 'track'}` | 'number' | 'tight'} [kind] Only text
+ *   wraps. On a phone, text has no title unless it is named.
  * @property {string} [sort] A link to the list in this column's order.
  */
 

@@ -1,4 +1,4 @@
-// Searches the names of groups and queues, and the attributes or bodies of jobs, in bounded rounds.
+// Searches ids, the names of groups and queues, and attributes or bodies, in bounded rounds.
 
 import { call, ignoring } from '../lib/api.js';
 import { box, show } from '../lib/dom.js';
@@ -17,18 +17,18 @@ import {
   scopedHeading,
   subheading,
 } from '../parts/elements.js';
-import { attributesPreview, bodyPreview } from '../parts/job_body.js';
 import { stateBadge } from '../parts/job_state.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { table } from '../parts/table.js';
 import { groupMatch } from './group.js';
-import { PREVIEWS } from './job_list.js';
+import { bodyCell, PREVIEWS } from './job_list.js';
 import { keyHint } from './key.js';
 import { queueTable } from './queues.js';
 
 /** @import { Params } from '../lib/route.js' */
 /** @import { Column } from '../parts/table.js' */
 
+export const JOB_ID = /^[1-9]\d{0,15}$/;
 const ROUND_CALLS_MAX = 100;
 const ROUND_JOBS_MAX = 30_000;
 const RESULTS_MAX = 500;
@@ -37,7 +37,7 @@ const QUEUES_SHOWN = 5;
 /** @type {Column<Api.Job>[]} */
 const COLUMNS = [
   { title: 'Job', kind: 'tight', cell: ({ id }) => jobLink(id) },
-  { title: 'Body', kind: 'text', cell: bodyPreview },
+  { title: 'Body', kind: 'text body', cell: bodyCell },
   { title: 'Queue', kind: 'text', cell: ({ queue }) => queueLink(queue) },
   { title: 'State', cell: stateBadge },
   { title: 'Enqueued', cell: ({ create_time }) => time(create_time) },
@@ -49,8 +49,11 @@ const GROUP_COLUMN = {
   cell: ({ queue, state, group }) => groupLink(queue, words(state), group),
 };
 
-/** @type {Column<Api.Job>} */
-const ATTRIBUTES_COLUMN = { title: 'Attributes', kind: 'text', cell: attributesPreview };
+/** @type {(jobs: Api.Job[], empty: string) => Element} */
+function jobTable(jobs, empty) {
+  const columns = jobs.some(({ group }) => group) ? [...COLUMNS, GROUP_COLUMN] : COLUMNS;
+  return table(columns, jobs, { key: ({ id }) => id, empty });
+}
 
 /** @typedef {{queue: string, state: Api.JobState, page_token?: string}} List */
 
@@ -169,21 +172,23 @@ export async function drawResults(search, afterRound) {
         note(`Examined ${plural(search.scanned, 'job')}${progress}`),
         !search.done && button('Search further', advance),
       ),
-      table(
-        [
-          ...COLUMNS,
-          ...[ATTRIBUTES_COLUMN, GROUP_COLUMN].filter(({ cell }) => search.jobs.some(cell)),
-        ],
-        search.jobs,
-        {
-          key: ({ id }) => id,
-          empty: search.done ? 'No job matches.' : 'No match so far.',
-        },
-      ),
+      jobTable(search.jobs, search.done ? 'No job matches.' : 'No match so far.'),
     );
   }
   await advance();
   return element;
+}
+
+/** @param {string} id */
+function jobMatch(id) {
+  const request = { job_id: id, with_finished: true, body_bytes_max: PREVIEWS.body_bytes_max };
+  return [
+    subheading(['Job ', jobLink(id)]),
+    once(async () => {
+      const job = (await call('Holdfast/Peek', request).catch(ignoring(404)))?.job;
+      return jobTable(job ? [job] : [], 'No queue that you may inspect has a job with this id.');
+    }),
+  ];
 }
 
 /** @param {Params} params */
@@ -192,6 +197,7 @@ export function findView({ text = '', queue }) {
   return [
     scopedHeading(`Find "${text}"`, queue),
     keyHint(text, queue),
+    JOB_ID.test(text) && jobMatch(text),
     groupMatch(text),
     !isAttribute && [
       subheading('Queues', link(href('queues', { search: text }), 'All matches')),

@@ -41,8 +41,11 @@ const ERROR_LENGTH_MAX = 140;
 const FILTERS = {
   error: 'Error contains',
   body: 'Body contains',
-  prefix: 'Body starts with',
   attribute: 'Attribute (NAME=VALUE)',
+};
+const RARE_FILTERS = {
+  batch: 'In batch',
+  prefix: 'Body starts with',
   failures: 'Failures, at least',
 };
 
@@ -50,8 +53,14 @@ const FILTERS = {
 export const PREVIEWS = /** @type {const} */ ({
   view: 'JOB_VIEW_FULL',
   page_size: 50,
-  body_bytes_max: 100,
+  body_bytes_max: 200,
 });
+
+/**
+ * The attributes share the body's cell, because each further column makes the body narrower.
+ * @param {Api.Job} job
+ */
+export const bodyCell = (job) => [bodyPreview(job), attributesPreview(job)];
 
 /** @type {Column<Row>} */
 const PRIORITY_COLUMN = {
@@ -110,9 +119,8 @@ function columns(state, jobs) {
       Parent: (job) => job.step && [jobLink(job.parent_id), note(groupName(job.step))],
       Origin: (job) => job.origin && queueLink(job.origin.queue),
     }),
-    { title: 'Body', kind: 'text', cell: ({ job }) => bodyPreview(job) },
+    { title: 'Body', kind: 'text body', cell: ({ job }) => bodyCell(job) },
     ...used({
-      Attributes: attributesPreview,
       Progress: (job) => state === 'reserved' && jobProgress(job),
       Result: resultPreview,
       'Latest error': (job) => shorten(errorText(job.failure_records.at(-1)), ERROR_LENGTH_MAX),
@@ -259,25 +267,31 @@ export function groupFilter({ job_group }) {
  */
 export function jobList(queue, state, params, groupField) {
   const { job_group, batch } = params;
-  const fields = Object.entries(FILTERS).map(([name, label]) =>
-    field(label, name, { value: params[name] }),
-  );
+  const fields = (/** @type {Record<string, string>} */ labels) =>
+    Object.entries(labels).map(([name, label]) => field(label, name, { value: params[name] }));
   const apply = (/** @type {Params} */ changes) => go(hrefWith({ ...changes, bound: undefined }));
   return [
     state === 'finished' && live(() => historyOffBanner(queue)),
     form(
-      box(
-        'fields',
-        state === 'finished' && choice('Outcome', 'outcome', outcomeChoices(), params.outcome),
-        groupField,
-        field('In batch', 'batch', { value: batch }),
-        fields,
+      [
         box(
-          'row',
-          h('button', {}, 'Filter'),
-          button('Refresh', () => apply({})),
+          'fields',
+          state === 'finished' && choice('Outcome', 'outcome', outcomeChoices(), params.outcome),
+          groupField,
+          fields(FILTERS),
+          box(
+            'row',
+            h('button', {}, 'Filter'),
+            button('Refresh', () => apply({})),
+          ),
         ),
-      ),
+        h(
+          'details',
+          { open: Object.keys(RARE_FILTERS).some((name) => params[name]) },
+          h('summary', {}, 'More filters'),
+          box('fields', fields(RARE_FILTERS)),
+        ),
+      ],
       (values) =>
         apply({
           ...values,

@@ -92,7 +92,7 @@ function zones({ nodes, placed }) {
   const names = [...new Set(nodes.map(({ zone }) => zone))].sort();
   /** @type {Column<Api.NodePlacement>} */
   const actions = {
-    title: '',
+    title: 'Actions',
     kind: 'tight',
     cell: (node) => node.joined && node.state === 'MEMBER_STATE_VOTER' && drainButton(node),
   };
@@ -145,7 +145,7 @@ function shardLists({ shards, placed }, params) {
       Number(b.bytes) - Number(a.bytes),
   );
   /** @type {Column<Api.ShardPlacement>} */
-  const actions = { title: '', kind: 'tight', cell: pinButton };
+  const actions = { title: 'Actions', kind: 'tight', cell: pinButton };
   return [
     shardList('Shards at risk', SHARD_COLUMNS, unsafe, params),
     shardList('Moves', PROGRESS_COLUMNS, moving, params),

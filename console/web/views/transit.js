@@ -115,7 +115,11 @@ async function drawJobs(pair, page) {
     { title: 'Job', kind: 'tight', cell: ({ id }) => link(href('job', { id, page }), id) },
     { title: 'Kind', cell: kindOf },
     { title: 'Group', kind: 'text named', cell: ({ group }) => group && groupName(group) },
-    { title: 'Body', kind: 'text', cell: (job) => bodyPreview(bodyOf(job, PREVIEW_BASE64_LENGTH)) },
+    {
+      title: 'Body',
+      kind: 'text body',
+      cell: (job) => bodyPreview(bodyOf(job, PREVIEW_BASE64_LENGTH)),
+    },
     { title: 'Size', kind: 'number', cell: ({ body_bytes }) => bytes(body_bytes) },
     { title: 'Left', cell: ({ leave_time }) => time(leave_time) },
     {

@@ -11,6 +11,7 @@ import { now } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import {
   banner,
+  card,
   groupName,
   heading,
   jobLink,
@@ -21,6 +22,7 @@ import {
 } from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
 import { resultBlock, resultPreview } from '../parts/job_body.js';
+import { readInput } from '../parts/job_input.js';
 import { stackAndLog } from '../parts/job_log.js';
 import { wordBadge } from '../parts/job_state.js';
 import { table } from '../parts/table.js';
@@ -156,15 +158,20 @@ export function workflowView({ id = '', tab: current }) {
   /** @type {Node} */
   const root = { name: '', kind: 'job', state: 'open', open: true };
   const request = { job_id: id, with_finished: true, body_bytes_max: RESULT_BYTES };
+  /** @type {{restart?: string, draw: () => Element} | undefined} */
+  let input;
   async function draw() {
     const job = (await call('Holdfast/Peek', request).catch(ignoring(404)))?.job;
     if (!job) return banner('muted', 'There is no such job, and no record of it.');
     Object.assign(root, { job, name: job.queue, queue: job.queue, start: job.create_time });
     const lines = await readLines(root, route().params.search);
+    const restart = root.list?.all.get('\nrestart')?.row?.log_micros;
+    if (!input || input.restart !== restart) input = { restart, draw: await readInput(id) };
     const parent = link(href('workflow', { id: job.parent_id }), `job ${job.parent_id}`);
     const timeline = current === 'timeline' ? timelineOf(lines) : undefined;
     return [
       job.step && banner('accent', 'This is the step ', groupName(job.step), ' of ', parent, '.'),
+      card(input.draw()),
       table(columns(timeline ? [STATE, ...timeline.columns] : DETAILS), lines, {
         key: ({ node, owner, total }) =>
           [owner?.id, node.kind, !total, node.name, node.kind === 'message' && node.offset].join(),

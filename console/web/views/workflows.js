@@ -11,9 +11,11 @@ import { StepList } from '../lib/steps.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { banner, groupName, link, note, queueLink, scopedHeading, tab } from '../parts/elements.js';
-import { wordBadge } from '../parts/job_state.js';
+import { bodyPreview } from '../parts/job_body.js';
+import { sequel, stateWord, wordBadge } from '../parts/job_state.js';
 import { levelBanner } from '../parts/level_banner.js';
 import { pager, table } from '../parts/table.js';
+import { PREVIEWS } from './job_list.js';
 
 /** @import { Params } from '../lib/route.js' */
 
@@ -21,9 +23,11 @@ const PAGE_SIZE = 50;
 const ERROR_LENGTH_MAX = 140;
 
 /** @param {Api.Job} job */
-function stateOf({ state }) {
+function stateOf(job) {
+  const { state } = job;
+  if (job.end) return stateWord(job);
   if (state === 'JOB_STATE_DELAYED') return 'waiting';
-  return state === 'JOB_STATE_BURIED' || state === 'JOB_STATE_FINISHED' ? 'failed' : 'running';
+  return state === 'JOB_STATE_BURIED' ? 'failed' : 'running';
 }
 
 /** @param {Api.Job} job */
@@ -35,6 +39,7 @@ function details(job) {
       h('p', { class: 'bad' }, error || capitalize(words(job.buried_reason))),
       note('Failed ', time(job.end?.time ?? job.bury_time)),
     ];
+  if (job.end) return [sequel(job.end), note('Finished ', time(job.end.time))];
   if (state === 'JOB_STATE_READY') return 'Ready for a worker';
   if (state === 'JOB_STATE_RESERVED') return job.progress?.text || 'A worker has it';
   if (job.set_aside) return 'Waits for a newer worker';
@@ -59,7 +64,7 @@ function actions(job) {
   if (state === 'JOB_STATE_BURIED') return button('Retry', () => retryJob(id));
   const send = async () => {
     const awaited = (await new StepList(id).read(job)).collapsed.get('');
-    sendMessage(id, awaited?.name.split(' or ')[0]);
+    await sendMessage(id, awaited?.name.split(' or ')[0]);
   };
   return suspend_time && wake_after > 0 && button('Send message', send);
 }
@@ -72,6 +77,11 @@ const COLUMNS = [
     title: 'Queue',
     kind: 'text',
     cell: ({ queue, group }) => [queueLink(queue), group && note('Group ', groupName(group))],
+  },
+  {
+    title: 'Key and first input',
+    kind: 'text body',
+    cell: (job) => [job.dedup_key && h('p', {}, groupName(job.dedup_key)), bodyPreview(job)],
   },
   { title: 'Details', kind: 'text', cell: details },
   { title: 'Started', cell: ({ create_time }) => time(create_time) },
@@ -93,8 +103,36 @@ function partBanner({ incomplete_queues: queues, omits_queues }) {
   );
 }
 
-/** @param {Params} params */
-async function drawWorkflows({ queue, state, page }) {
+/**
+ * Adds the keys and bodies, which the list lacks. They never change, so each is read once.
+ * @param {Api.Job[]} jobs
+ * @param {Map<string, Partial<Api.Job>>} known By id.
+ */
+function withInputs(jobs, known) {
+  for (const id of known.keys()) if (!jobs.some((job) => job.id === id)) known.delete(id);
+  const { body_bytes_max } = PREVIEWS;
+  return Promise.all(
+    jobs.map(async (job) => {
+      const { id } = job;
+      const request = { job_id: id, with_finished: true, body_bytes_max };
+      // The row is useful without them, and the next refresh tries again.
+      const found = known.has(id)
+        ? undefined
+        : await call('Holdfast/Peek', request).catch(() => undefined);
+      if (found?.job) {
+        const { dedup_key, body, omitted_body_bytes } = found.job;
+        known.set(id, { dedup_key, body, omitted_body_bytes });
+      }
+      return { ...job, ...known.get(id) };
+    }),
+  );
+}
+
+/**
+ * @param {Params} params
+ * @param {Map<string, Partial<Api.Job>>} inputs
+ */
+async function drawWorkflows({ queue, state, page }, inputs) {
   const response = await call('Manage/ListWorkflows', {
     queue,
     state: /** @type {Api.WorkflowState} */ (
@@ -110,10 +148,12 @@ async function drawWorkflows({ queue, state, page }) {
   const empty =
     part || next_page_token
       ? 'No match among the jobs examined so far.'
-      : `No ${state ?? ''} workflows found. A job appears here once it has a step.`;
+      : state === 'finished'
+        ? "No finished workflows found. One appears here only if it keeps a record. You can turn on history on its queue's Finished tab."
+        : `No ${state ?? ''} workflows found. A job appears here once it has a step.`;
   return [
     part,
-    table(COLUMNS, jobs, { key: ({ id }) => id, empty }),
+    table(COLUMNS, await withInputs(jobs, inputs), { key: ({ id }) => id, empty }),
     pager(
       `${plural(jobs.length, 'workflow')} in ${plural(scanned_jobs, 'job')} examined`,
       next_page_token,
@@ -124,15 +164,16 @@ async function drawWorkflows({ queue, state, page }) {
 
 /** @param {Params} params */
 export function workflowsView(params) {
+  const inputs = new Map();
   return [
     scopedHeading('Workflows', params.queue),
     h(
       'nav',
       { 'aria-label': 'States' },
-      [undefined, 'running', 'waiting', 'failed'].map((state) =>
-        tab(hrefWith({ state }), capitalize(state ?? 'all'), state === params.state),
+      [undefined, 'running', 'waiting', 'failed', 'finished'].map((state) =>
+        tab(hrefWith({ state }), capitalize(state ?? 'current'), state === params.state),
       ),
     ),
-    live(() => drawWorkflows(params)),
+    live(() => drawWorkflows(params, inputs)),
   ];
 }
