@@ -16,6 +16,8 @@ namespace holdfast {
 namespace {
 
 constexpr int64_t kWatchMicros = 250'000;
+// Failed requests are retried much sooner, so an older failure is not why a command still waits.
+constexpr int64_t kSetbackExplainsMicros = 1'000'000;
 // Ends a session that is not used; opening another costs one command.
 constexpr LogDuration kSessionIdle = LogDuration::Seconds(60);
 // A session that has been idle this long is replaced before it can end. An ended one refuses its
@@ -368,14 +370,24 @@ void LeaderClient::SendTo(std::string request, ExecuteDone done) {
       leader_, options_.shard, std::make_shared<const std::string>(std::move(request)),
       [this, done = std::move(done)](Forwarder::Result result,
                                      std::shared_ptr<const std::string> bytes) mutable {
+        if (result != Forwarder::Result::kReplied) NoteSetback("its leader cannot be reached");
         if (result == Forwarder::Result::kNotSent) {
           return std::move(done)(FailedResult(absl::UnavailableError("not sent")));
         }
         if (result == Forwarder::Result::kUnknown) {
           return std::move(done)(FailedResult(absl::UnknownError("the connection broke")));
         }
-        std::move(done)(ReadReply(std::move(bytes)));
+        ExecuteResult reply = ReadReply(std::move(bytes));
+        if (!reply.status.ok()) {
+          NoteSetback(absl::StrCat("its leader responds: ", reply.status.message()));
+        }
+        std::move(done)(std::move(reply));
       });
+}
+
+void LeaderClient::NoteSetback(std::string why) {
+  setback_ = std::move(why);
+  setback_micros_ = parts_.executor->MonotonicMicros();
 }
 
 ExecuteResult LeaderClient::ReadReply(std::shared_ptr<const std::string> bytes) {
@@ -481,10 +493,18 @@ absl::Status LeaderClient::Undecided(const Call& call) const {
     return absl::UnknownError(
         absl::StrCat("the outcome is unknown: ", shard, " did not report it in time", why));
   }
-  if (leader_ != ReplicaId()) {
-    return absl::UnavailableError(absl::StrCat(shard, ": its leader cannot be reached"));
+  if (leader_ == ReplicaId()) {
+    return absl::UnavailableError(absl::StrCat(shard, " has no leader", why));
   }
-  return absl::UnavailableError(absl::StrCat(shard, " has no leader", why));
+  if (!setback_.empty() &&
+      parts_.executor->MonotonicMicros() - setback_micros_ <= kSetbackExplainsMicros) {
+    return absl::UnavailableError(absl::StrCat(shard, ": ", setback_));
+  }
+  // The call has waited for its session, or for earlier calls.
+  return absl::UnavailableError(
+      absl::StrCat(shard,
+                   " has a leader, but its commits take too long. Look for a slow disk or an "
+                   "overloaded node with holdfast problems"));
 }
 
 void LeaderClient::WatchDeadlines() {

@@ -165,6 +165,7 @@ class LeaderClient final : public CommandSource {
   ChainLink NextLink();
   bool Send(Calls::iterator it);
   void SendTo(std::string request, ExecuteDone done);
+  void NoteSetback(std::string why);
   ExecuteResult ReadReply(std::shared_ptr<const std::string> bytes);
   bool IsInSession(const Call& call) const;
   bool Identify(Call* call);
@@ -193,6 +194,8 @@ class LeaderClient final : public CommandSource {
   ShardRole role_;  // as it is used
   ReplicaId leader_;
   std::string obstacle_;
+  std::string setback_;  // why a request to the leader last failed. Only for messages
+  int64_t setback_micros_ = 0;
   bool draining_ = false;
   bool stopped_ = false;
 

@@ -220,6 +220,28 @@ TEST_F(LeaderClientTest, WhatNobodyAnswersIsUnknownAndWhatNobodyGotIsNot) {
   EXPECT_EQ(unavailable->status.code(), absl::StatusCode::kUnavailable);
 }
 
+// The leader receives the request that opens the session, and its disk delays the commit. This was
+// once reported as a leader that cannot be reached, even after a failure that was long over.
+TEST_F(LeaderClientTest, SlowCommitIsNotBlamedOnTheNetwork) {
+  const auto enqueue = here_.Enqueue("mail", "x");
+  Deliver(std::move(TakeRequests().at(0)), Forwarder::Result::kNotSent);
+  here_.events().RunFor(11 * kSecond);
+  EXPECT_EQ(enqueue->status,
+            absl::UnavailableError("shard 0 has a leader, but its commits take too long. Look for "
+                                   "a slow disk or an overloaded node with holdfast problems"));
+}
+
+TEST_F(LeaderClientTest, LeaderThatReceivesNothingCannotBeReached) {
+  const auto enqueue = here_.Enqueue("mail", "x");
+  for (int tenth = 0; tenth < 110; ++tenth) {
+    for (Wire::Request& request : TakeRequests()) {
+      Deliver(std::move(request), Forwarder::Result::kNotSent);
+    }
+    here_.events().RunFor(kSecond / 10);
+  }
+  EXPECT_EQ(enqueue->status, absl::UnavailableError("shard 0: its leader cannot be reached"));
+}
+
 TEST_F(LeaderClientTest, WhileNobodyCanLeadWhatWasNotExecutedIsRefusedWithTheReason) {
   const auto sent = here_.Enqueue("mail", "x");
   const Wire::Request request = OneRequest();
