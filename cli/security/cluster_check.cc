@@ -119,7 +119,9 @@ std::string WhyBackupIsMissing(const v1::ClusterView& view, absl::Time now) {
 
 std::string WhyNoNodeCanBeLost(const v1::ClusterView& view) {
   if (const ClusterHealth health = HealthOf(view); health.exit_code != kExitOk) {
-    return health.text + ". Start or replace each failed node: see holdfast cluster status";
+    const bool all_respond = std::ranges::all_of(view.members(), &v1::Member::has_status);
+    return absl::StrCat(health.text, all_respond ? "" : ". Start or replace each failed node",
+                        ": see holdfast cluster status");
   }
   int voters = 0;
   for (const v1::Member& member : view.members()) {

@@ -58,5 +58,13 @@ TEST(ClusterCheck, RedundancyNeedsThreeVoters) {
   EXPECT_THAT(WhyNoNodeCanBeLost(view), HasSubstr("but has 2"));
 }
 
+TEST(ClusterCheck, NodeThatIsBehindIsNotToBeReplaced) {
+  v1::ClusterView view = SecuredCluster(3);
+  view.mutable_shards(0)->set_health(v1::SHARD_HEALTH_DEGRADED);
+  EXPECT_EQ(WhyNoNodeCanBeLost(view),
+            "the cluster serves, but a member is behind in 1 of 1 shards: see holdfast cluster "
+            "status");
+}
+
 }  // namespace
 }  // namespace holdfast

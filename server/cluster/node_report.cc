@@ -27,6 +27,10 @@ void Fill(const ReplicaProgress& replica, const MembersView& members, v1::Replic
   status->set_state_hash(replica.state_hash);
   status->set_marked_index(replica.mark.index.value());
   status->set_marked_hash(replica.mark.state_hash);
+  std::set<NodeId> behind;
+  for (const ReplicaId other : replica.behind) behind.insert(members.NodeOf(other));
+  behind.erase(NodeId());
+  for (const NodeId node : behind) status->add_nodes_behind(node.value());
   for (const StandbyProgress& progress : replica.standbys) {
     const NodeId node = members.NodeOf(progress.replica);
     if (!replica.leading || node == NodeId()) continue;

@@ -6,6 +6,19 @@
 
 namespace holdfast {
 
+std::vector<ReplicaId> CaughtUpReplicas(const raft::Status& status,
+                                        std::optional<LogIndex> recent) {
+  LogIndex last;
+  for (const auto& [replica, progress] : status.progress) last = std::max(last, progress.match);
+  std::vector<ReplicaId> replicas;
+  for (const auto& [replica, progress] : status.progress) {
+    if (replica == status.id || IsCaughtUp(progress, last, recent)) {
+      replicas.push_back(replica);
+    }
+  }
+  return replicas;
+}
+
 ReplicaId PreferredLeader(ShardId shard, std::vector<Candidate> candidates) {
   if (MutantIs(Mutant::kBalanceByOwnView))
     std::erase_if(candidates, [](const Candidate& one) { return !one.up; });

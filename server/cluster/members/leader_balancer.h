@@ -42,6 +42,10 @@ inline bool IsCaughtUp(const raft::Progress& progress, LogIndex last,
          (recent.has_value() && progress.match >= *recent && !MutantIs(Mutant::kCaughtUpByEntries));
 }
 
+// The voters and learners in the status of a leader that have caught up, and the leader itself.
+// `cluster status`, `check`, `can-stop` and the metrics all rest on this verdict.
+std::vector<ReplicaId> CaughtUpReplicas(const raft::Status& status, std::optional<LogIndex> recent);
+
 // The voters in the status of a leader, but those whose node is not known. `node_of` and `is_up`
 // are asked for each. Empty while the configuration is joint. `recent`: as in IsCaughtUp.
 template <class NodeOf, class IsUp>

@@ -30,19 +30,6 @@ std::vector<NodeId> NodesOfReplicas(const std::vector<ReplicaId>& replicas,
   return nodes;
 }
 
-std::vector<ReplicaId> CaughtUpReplicas(const raft::Status& status,
-                                        std::optional<LogIndex> recent) {
-  LogIndex last;
-  for (const auto& [replica, progress] : status.progress) last = std::max(last, progress.match);
-  std::vector<ReplicaId> replicas;
-  for (const auto& [replica, progress] : status.progress) {
-    if (replica == status.id || IsCaughtUp(progress, last, recent)) {
-      replicas.push_back(replica);
-    }
-  }
-  return replicas;
-}
-
 }  // namespace
 
 bool HaveSameShape(const ReplicaFacts& a, const ReplicaFacts& b) {

@@ -17,6 +17,7 @@
 #include "server/cluster/peers/join.h"
 #include "server/cluster/placement/placement_advice.h"
 #include "server/cluster/status/finding_list.h"
+#include "server/cluster/status/shard_leaders.h"
 #include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
@@ -24,7 +25,7 @@ namespace {
 
 using google::protobuf::util::TimeUtil;
 
-// A copy that lacks more does not keep up.
+// A copy that has more to apply is behind, even if its leader is content or too old to judge it.
 constexpr uint64_t kKeepsUpEntries = 1000;
 
 std::string Seconds(int64_t micros) {
@@ -46,32 +47,16 @@ void FillMember(const ClusterMonitor::Heard& heard, v1::Member* member) {
       TimeUtil::MicrosecondsToDuration(heard.clock.uncertainty_micros);
 }
 
-// Of the nodes that say that they lead each shard, the one in the greatest term.
-std::vector<v1::ShardStatus> Lead(const v1::ClusterView& view) {
-  std::vector<v1::ShardStatus> shards(view.leaders_size());
-  std::vector<uint64_t> terms(shards.size());
-  for (const v1::Member& member : view.members()) {
-    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
-      if (!replica.leading() || replica.shard() >= shards.size()) continue;
-      if (replica.term() < terms[replica.shard()]) continue;
-      terms[replica.shard()] = replica.term();
-      shards[replica.shard()].set_leader(member.node_id());
-      shards[replica.shard()].set_commit_index(replica.commit_index());
-    }
-  }
-  return shards;
-}
-
 // Sets the lags; returns for each shard whether this member's copy is as it should be.
-std::vector<bool> Follow(const std::vector<v1::ShardStatus>& shards, v1::Member* member) {
-  std::vector<bool> keeps_up(shards.size());
+std::vector<bool> Follow(const ShardLeaders& leaders, size_t shards, v1::Member* member) {
+  std::vector<bool> keeps_up(shards);
   for (v1::ReplicaStatus& replica : *member->mutable_status()->mutable_replicas()) {
-    if (replica.shard() >= shards.size()) continue;
-    const uint64_t commit = shards[replica.shard()].commit_index();
-    replica.set_lag(commit - std::min(commit, replica.applied_index()));
+    if (replica.shard() >= shards) continue;
+    replica.set_lag(leaders.LagOf(replica));
     const bool as_wanted = replica.votes() || member->state() == v1::MEMBER_STATE_LEARNER;
-    keeps_up[replica.shard()] =
-        as_wanted && replica.lag() <= kKeepsUpEntries && !member->status().disk_sick();
+    const bool is_behind =
+        leaders.IsBehind(member->node_id(), replica) || replica.lag() > kKeepsUpEntries;
+    keeps_up[replica.shard()] = as_wanted && !is_behind && !member->status().disk_sick();
   }
   return keeps_up;
 }
@@ -96,7 +81,9 @@ bool IsRowInStep(const PlacementRow& row, size_t shard, const CopiesInStep& copi
 }
 
 void FillShards(const PlacementTable& table, v1::ClusterView* view) {
-  std::vector<v1::ShardStatus> shards = Lead(*view);
+  ShardLeaders leaders;
+  for (const v1::Member& member : view->members()) leaders.Add(member.node_id(), member.status());
+  std::vector<v1::ShardStatus> shards(view->leaders_size());
   const bool has_rows = table.rows.size() == shards.size();
   CopiesInStep copies;
   std::vector<bool> is_whole(shards.size(), true);
@@ -104,7 +91,7 @@ void FillShards(const PlacementTable& table, v1::ClusterView* view) {
       std::ranges::count(view->members(), v1::MEMBER_STATE_VOTER, &v1::Member::state));
   for (v1::Member& member : *view->mutable_members()) {
     std::vector<bool>& keeps_up = copies[NodeId(member.node_id())];
-    keeps_up = member.has_status() ? Follow(shards, &member) : std::vector<bool>(shards.size());
+    keeps_up = member.has_status() ? Follow(leaders, shards.size(), &member) : std::vector<bool>(shards.size());
     const bool keeps_all = has_rows ? member.state() == v1::MEMBER_STATE_LEARNER
                                     : member.state() != v1::MEMBER_STATE_LEAVING;
     for (size_t i = 0; keeps_all && !member.has_standby() && i < shards.size(); ++i) {
@@ -114,6 +101,8 @@ void FillShards(const PlacementTable& table, v1::ClusterView* view) {
   for (size_t i = 0; i < shards.size(); ++i) {
     v1::ShardStatus& shard = shards[i];
     shard.set_shard(static_cast<uint32_t>(i));
+    shard.set_leader(leaders.Of(shard.shard()).node);
+    shard.set_commit_index(leaders.Of(shard.shard()).replica.commit_index());
     if (has_rows) {
       for (const NodeId node : table.rows[i].voters) shard.add_nodes(node.value());
       if (!IsRowInStep(table.rows[i], i, copies)) is_whole[i] = false;

@@ -86,6 +86,14 @@ TEST_F(ClusterStatusTest, AReplicaThatIsFarBehindDegradesItsShard) {
   EXPECT_EQ(view_.members(1).status().replicas(1).lag(), 0u);
 }
 
+// A node that was still copying a few hundred large jobs once counted as up to date.
+TEST_F(ClusterStatusTest, ReplicaThatItsLeaderFindsBehindDegradesItsShard) {
+  own_.mutable_status()->mutable_replicas(0)->add_nodes_behind(3);  // but it lacks nothing
+  Replica(2, 1)->add_nodes_behind(3);
+  Replica(3, 1)->set_applied_index(kCommit - 40);
+  EXPECT_EQ(Health(), (Healths{kOk, kDegraded}));
+}
+
 TEST_F(ClusterStatusTest, APlacedShardIsJudgedByTheNodesOfItsRow) {
   table_.rows = {{.voters = {NodeId(1), NodeId(2)}}, {.voters = {NodeId(2), NodeId(3)}}};
   Lose(3, "no answer");

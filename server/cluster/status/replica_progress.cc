@@ -3,7 +3,23 @@
 #include <algorithm>
 #include <vector>
 
+#include "server/cluster/members/leader_balancer.h"
+
 namespace holdfast {
+namespace {
+
+std::vector<ReplicaId> ReplicasBehind(const raft::Status& status, Group* group) {
+  std::vector<ReplicaId> behind;
+  if (!group->leading()) return behind;
+  const std::vector<ReplicaId> caught_up =
+      CaughtUpReplicas(status, group->standbys()->CommittedASecondAgo());
+  for (const auto& [replica, progress] : status.progress) {
+    if (std::ranges::count(caught_up, replica) == 0) behind.push_back(replica);
+  }
+  return behind;
+}
+
+}  // namespace
 
 std::optional<ReplicaProgress> ProgressOf(ShardId id, Group* group, const Shard& shard) {
   const std::optional<raft::Status> status = group->GetStatus();
@@ -21,7 +37,8 @@ std::optional<ReplicaProgress> ProgressOf(ShardId id, Group* group, const Shard&
       .level = shard.machine().level(),
       .state_hash = applied.state_hash,
       .mark = shard.applier().mark(),
-      .standbys = group->standbys()->Progress()};
+      .standbys = group->standbys()->Progress(),
+      .behind = ReplicasBehind(*status, group)};
 }
 
 }  // namespace holdfast

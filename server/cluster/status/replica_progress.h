@@ -29,6 +29,7 @@ struct ReplicaProgress {
   uint64_t state_hash = 0;  // after `applied`; 0: not known
   Applier::StateMark mark;
   std::vector<StandbyProgress> standbys = {};
+  std::vector<ReplicaId> behind = {};  // of a leader: the others that have not caught up
 };
 
 // nullopt while the group is starting, and if the replica is vacant.

@@ -15,6 +15,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/status/clock_offset.h"
 #include "server/cluster/status/cluster_status.h"
+#include "server/cluster/status/shard_leaders.h"
 #include "server/services/metrics/findings.h"
 
 namespace holdfast {
@@ -36,6 +37,17 @@ uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed,
   uint64_t entries = 0;
   for (const auto& shard : committed) entries += shard.second;
   return entries;
+}
+
+// In the shards whose leaders find the member behind. No commit waits for a standby.
+uint64_t EntriesAwaited(const ShardLeaders& leaders, NodeId node,
+                        const MemberMetrics::Report& report) {
+  uint64_t entries = 0;
+  for (const v1::ReplicaStatus& replica : report.status.replicas()) {
+    if (report.shards.has_value() && !report.shards->contains(replica.shard())) continue;
+    if (leaders.IsBehind(node.value(), replica)) entries += leaders.LagOf(replica);
+  }
+  return report.is_standby ? 0 : entries;
 }
 
 std::vector<NodeProblem> AilmentsOf(NodeId node, const MemberMetrics::Report& report) {
@@ -79,13 +91,18 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
   if (now < next_round_) return;
   next_round_ = now + kRoundsApart;
   std::map<NodeId, Member> before = std::exchange(members_, {});
+  ShardLeaders leaders;
+  for (const auto& [node, report] : round) leaders.Add(node.value(), report.status);
   for (const auto& [node, report] : round) {
     const uint64_t old_lag = before[node].lag_entries;
-    const uint64_t lag = report.answered ? EntriesBehind(committed_, report) : old_lag;
+    const uint64_t awaited = EntriesAwaited(leaders, node, report);
+    uint64_t lag = report.answered ? EntriesBehind(committed_, report) : old_lag;
+    if (before[node].is_behind) lag = std::max(lag, awaited);
     if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
     const bool is_standby = report.is_leaving ? before[node].is_standby : report.is_standby;
     members_[node] = {.up = report.answered,
                       .is_standby = is_standby,
+                      .is_behind = awaited > 0,
                       .lag_entries = lag,
                       .slow_sync_ms = report.status.slow_sync_ms(),
                       .disk_free_bytes = report.status.disk_free_bytes(),

@@ -3,6 +3,7 @@
 //
 // The reports of one round are not from the same moment. So a member's lag is what was committed
 // by the previous round and is still not applied: 0 under any load that the member keeps up with.
+// If a leader finds the member behind in two rounds in a row, its present lag counts too.
 //
 // A standby that does not respond endangers no quorum, so it is left to StandbyMetrics.
 //
@@ -51,6 +52,7 @@ class MemberMetrics {
   struct Member {
     bool up = false;
     bool is_standby = false;
+    bool is_behind = false;  // according to a leader
     uint64_t lag_entries = 0;
     uint64_t slow_sync_ms = 0;
     uint64_t disk_free_bytes = 0;

@@ -151,6 +151,20 @@ TEST(MemberMetrics, MemberLagsOnlyIfItLacksWhatThePreviousRoundHadCommitted) {
   EXPECT_THAT(observe(10, 300, 160), HasSubstr("lag_entries{member=\"2\"} 40\n"));
 }
 
+TEST(MemberMetrics, MemberLagsIfItsLeaderFindsItBehindInTwoRounds) {
+  MemberMetrics metrics;
+  const auto observe = [&metrics](int second, uint64_t commit) {
+    MemberMetrics::Report leader = AppliedUpTo(commit);
+    leader.status.mutable_replicas(0)->set_leading(true);
+    leader.status.mutable_replicas(0)->add_nodes_behind(2);
+    metrics.Observe({{NodeId(1), leader}, {NodeId(2), AppliedUpTo(commit - 40)}},
+                    MonotonicTime() + absl::Seconds(second));
+    return TextOf(metrics);
+  };
+  EXPECT_THAT(observe(0, 100), HasSubstr("lag_entries{member=\"2\"} 0\n"));
+  EXPECT_THAT(observe(5, 200), HasSubstr("lag_entries{member=\"2\"} 40\n"));
+}
+
 class Trends : public testing::Test {
  protected:
   Trends() {
