@@ -167,6 +167,13 @@ bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
   return 2 * (up - 1) <= voters;
 }
 
+std::string FindingOf(const v1::Member& member, std::string_view kind) {
+  for (const v1::Finding& finding : member.status().findings()) {
+    if (finding.kind() == kind) return finding.message();
+  }
+  return "";
+}
+
 bool IsPlaced(const v1::ClusterView& view) {
   return !view.shards().empty() && !view.shards(0).nodes().empty();
 }

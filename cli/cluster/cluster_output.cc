@@ -202,7 +202,9 @@ std::string CanStopText(const v1::ClusterView& view) {
   bool is_known = false;
   for (const v1::Member& member : view.members()) {
     is_known |= member.can_stop() || !member.stop_obstacle().empty();
-    if (!member.stop_obstacle().empty()) needed.push_back(member.node_id());
+    if (!member.stop_obstacle().empty() || !FindingOf(member, "start_blocked").empty()) {
+      needed.push_back(member.node_id());
+    }
   }
   if (!is_known || view.members_size() == 1) return "";
   if (needed.empty()) return "any one node can stop\n";

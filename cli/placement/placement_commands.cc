@@ -141,9 +141,16 @@ void RunPinShard(CliContext* context, const PlacementArguments& arguments) {
 }
 
 void RunCanStop(CliContext* context, const PlacementArguments& arguments) {
+  std::string shown;
   const auto view = AwaitPlacement(context, arguments.wait, [&](const plv1::PlacementView& now) {
     const plv1::NodePlacement* const node = FindPlacedNode(now, arguments.node);
-    return node == nullptr || node->can_stop();
+    if (node == nullptr || node->can_stop()) return true;
+    // An unusable file does not mend itself, so the operator must learn why the wait goes on.
+    if (!context->json() && std::exchange(shown, node->stop_obstacle()) != node->stop_obstacle()) {
+      std::fprintf(stderr, "%s\n",
+                   absl::StrCat("node ", node->node_id(), " cannot stop yet: ", shown).c_str());
+    }
+    return false;
   });
   if (!view.has_value()) return;
   const plv1::NodePlacement* const node = FindPlacedNode(*view, arguments.node);
@@ -188,9 +195,9 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
                               "Wait until the node is empty", RunDrainNode);
   CLI::App* const place =
       add("place", "Keeps a shard on the nodes that you choose", until_settled, RunPinShard);
-  CLI::App* const can_stop =
-      add("can-stop", "Checks that every shard would keep its majority without a node",
-          "Wait until the node can stop", RunCanStop);
+  CLI::App* const can_stop = add(
+      "can-stop", "Checks that no shard needs a node for its majority, and that it can start again",
+      "Wait until the node can stop", RunCanStop);
 
   set->add_option("--replicas", arguments->replicas,
                   "How many nodes keep each shard. With 3, a shard survives one failure")

@@ -51,7 +51,9 @@ std::vector<ClusterVerdict> JudgeCluster(const v1::ClusterView& view) {
   return {{"security", "every node requires TLS and tokens", WhyClusterIsOpen(view)},
           {"backup", "the last one is less than 26 hours old",
            WhyBackupIsMissing(view, auth::CalendarNow())},
-          {"redundancy", "the cluster can lose any one node", WhyNoNodeCanBeLost(view)}};
+          {"redundancy", "the cluster can lose any one node", WhyNoNodeCanBeLost(view)},
+          {"restart", "no node has found a file that would stop its next start",
+           WhyNodeCannotRestart(view)}};
 }
 
 void PrintClusterVerdicts(const std::vector<ClusterVerdict>& verdicts, CliContext* context) {
@@ -100,6 +102,9 @@ std::string WhyClusterIsOpen(const v1::ClusterView& view) {
                 "settings as the others";
     }
   }
+  for (const v1::Member& member : view.members()) {
+    if (std::string why = FindingOf(member, "tokens_differ"); !why.empty()) return why;
+  }
   return unknown;
 }
 
@@ -139,9 +144,19 @@ std::string WhyNoNodeCanBeLost(const v1::ClusterView& view) {
   return "";
 }
 
+std::string WhyNodeCannotRestart(const v1::ClusterView& view) {
+  for (const v1::Member& member : view.members()) {
+    const std::string why = FindingOf(member, "start_blocked");
+    if (why.empty() || member.state() == v1::MEMBER_STATE_LEAVING) continue;
+    return absl::StrCat("node ", member.node_id(), ": ", why);
+  }
+  return "";
+}
+
 void AddClusterCheckCommand(CLI::App* cluster, CliContext* context) {
   CLI::App* const command = cluster->add_subcommand(
-      "check", "Fails if the cluster is open, has no recent backup, or cannot lose a node");
+      "check",
+      "Fails if the cluster is open, has no recent backup, or cannot lose or restart a node");
   const auto timeout = std::make_shared<std::optional<absl::Duration>>();
   CLI::Option* const wait =
       command->add_flag("--wait")->description("Wait until the cluster passes");

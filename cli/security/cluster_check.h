@@ -18,6 +18,7 @@ namespace holdfast {
 std::string WhyClusterIsOpen(const v1::ClusterView& view);
 std::string WhyBackupIsMissing(const v1::ClusterView& view, absl::Time now);
 std::string WhyNoNodeCanBeLost(const v1::ClusterView& view);
+std::string WhyNodeCannotRestart(const v1::ClusterView& view);
 
 void AddClusterCheckCommand(CLI::App* cluster, CliContext* context);
 

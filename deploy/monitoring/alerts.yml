@@ -638,6 +638,26 @@ groups:
             `holdfast problems` names the token. Create a new one, give it to the clients, and revoke the old
             one. See docs/security.md.
 
+      - alert: HoldfastTokensDiffer
+        expr: max by (job, namespace) (holdfast_problems{kind="tokens_differ"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} accept different file tokens."
+          description: >-
+            A token that you replaced or removed may still work on some nodes. `holdfast problems` names the
+            token and the nodes. Update their --tokens-dir. See docs/security.md.
+
+      - alert: HoldfastStartBlocked
+        expr: max by (job, namespace) (holdfast_problems{kind="start_blocked"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} would not start again."
+          description: >-
+            The node runs, but its settings, or a file that it needs, are unusable now. `holdfast problems` names
+            the node and the file. Repair it before the node restarts.
+
       - alert: HoldfastLogLinesDropped
         expr: max by (job, namespace) (holdfast_problems{kind="log_lines_dropped"}) > 0
         labels: {severity: warning}

@@ -31,12 +31,18 @@ tests:
       - {series: 'holdfast_problems{job="standby_removed",instance="2",kind="standby_removed"}', values: '0x20'}
       - {series: 'holdfast_problems{job="mended",instance="1",kind="standby_removed"}', values: '1x18 0x1'}
       - {series: 'holdfast_problems{job="new",instance="1",kind="standby_removed"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="tokens_differ",instance="1",kind="tokens_differ"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="tokens_differ"}', values: '0x15 1x4'}
+      - {series: 'holdfast_problems{job="start_blocked",instance="1",kind="start_blocked"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="start_blocked"}', values: '0x15 1x4'}
     promql_expr_test:
       - expr: sum by (job, alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{job="node_open",alertname="HoldfastNodeOpen"}', value: 1}
           - {labels: '{job="token_expiring",alertname="HoldfastTokenExpiring"}', value: 1}
+          - {labels: '{job="tokens_differ",alertname="HoldfastTokensDiffer"}', value: 1}
+          - {labels: '{job="start_blocked",alertname="HoldfastStartBlocked"}', value: 1}
           - {labels: '{job="log_lines_dropped",alertname="HoldfastLogLinesDropped"}', value: 1}
           - {labels: '{job="file_damaged",alertname="HoldfastFileDamaged"}', value: 1}
           - {labels: '{job="one_disk",alertname="HoldfastOneDisk"}', value: 1}

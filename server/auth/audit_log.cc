@@ -97,7 +97,7 @@ void AuditLog::Flush() {
     std::string text;
     for (const Line& line : batch.lines)
       text += AuditJson(line.record, line.time, line.count) + "\n";
-    const absl::Status written = Append(text);
+    const absl::Status written = Append(path_, text);
     if (written.ok()) return;
     if (write_errors_.Count() > 0) {
       LogEvent(Severity::kError, "audit_log_failed",
@@ -111,10 +111,10 @@ void AuditLog::Flush() {
   }
 }
 
-absl::Status AuditLog::Append(const std::string& text) const {
-  const std::string attempt = "could not write the audit log " + Printable(path_);
+absl::Status AuditLog::Append(const std::string& path, std::string_view text) {
+  const std::string attempt = "could not write the audit log " + Printable(path);
   // O_NONBLOCK: a pipe without a reader must not hang the node.
-  const int fd = open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
+  const int fd = open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
   if (fd < 0) return ErrnoStatus(errno, attempt);
   absl::Status status;
   for (size_t done = 0; status.ok() && done < text.size();) {

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -52,7 +53,9 @@ class AuditLog {
   ~AuditLog();
 
   // Creates the file if it is missing.
-  absl::Status CheckFile() const { return has_file() ? Append("") : absl::OkStatus(); }
+  static absl::Status CheckFile(const std::string& path) {
+    return path.empty() ? absl::OkStatus() : Append(path, "");
+  }
   bool has_file() const { return !path_.empty(); }
 
   void RecordAction(AuditRecord record);
@@ -76,7 +79,7 @@ class AuditLog {
 
   void Add(AuditRecord record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Flush();
-  absl::Status Append(const std::string& text) const;
+  static absl::Status Append(const std::string& path, std::string_view text);
 
   const std::string path_;
   std::atomic<uint64_t> refusals_{0};

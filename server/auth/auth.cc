@@ -82,8 +82,8 @@ absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
     return absl::InvalidArgumentError(
         "JWTs need --jwt-issuer and a --jwt-audience that is not empty");
   }
+  RETURN_IF_ERROR(AuditLog::CheckFile(settings.audit_log));
   std::unique_ptr<Auth> auth(new Auth(std::move(options)));
-  RETURN_IF_ERROR(auth->parts_->audit.CheckFile());
   RETURN_IF_ERROR(auth->parts_->jwts.Reload(MonotonicTime::Now()));
   RETURN_IF_ERROR(auth->parts_->token_files.Load());
   return auth;
@@ -191,6 +191,12 @@ std::vector<std::string> Auth::Warnings() const {
     if (!problem.ok()) warnings.emplace_back(problem.message());
   }
   return warnings;
+}
+
+std::optional<std::map<std::string, uint64_t>> Auth::FileTokenFingerprints(
+    const std::string& cluster_id) const {
+  if (!parts_->gatekeeper.is_required()) return std::nullopt;
+  return parts_->token_files.Fingerprints(cluster_id);
 }
 
 void Auth::WriteMetrics(MetricsText* text) const {

@@ -6,8 +6,11 @@
 #ifndef HOLDFAST_SERVER_AUTH_AUTH_H_
 #define HOLDFAST_SERVER_AUTH_AUTH_H_
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -60,6 +63,10 @@ class Auth {
   std::vector<std::string> Warnings() const;
   // The sentences of token_expiry.h for this node's clients, up to a second old. They name tokens.
   std::vector<std::string> ExpiryFindings() const;
+  // As TokenFiles::Fingerprints. nullopt unless tokens are required, because only then must the
+  // callers of the nodes' services have a node's certificate.
+  std::optional<std::map<std::string, uint64_t>> FileTokenFingerprints(
+      const std::string& cluster_id) const;
   void WriteMetrics(MetricsText* text) const;
 
  private:

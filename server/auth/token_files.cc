@@ -5,10 +5,12 @@
 #include <filesystem>
 #include <set>
 #include <system_error>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/logging.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
@@ -158,6 +160,20 @@ std::shared_ptr<Caller> TokenFiles::Find(std::string_view secret) const {
   absl::MutexLock lock(&mutex_);
   const auto found = callers_.find(digest);
   return found == callers_.end() ? nullptr : found->second;
+}
+
+std::map<std::string, uint64_t> TokenFiles::Fingerprints(std::string_view salt) const {
+  std::map<std::string, uint64_t> fingerprints;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [digest, caller] : callers_) {
+    std::vector<std::string> entries = caller->permissions().entries();
+    std::ranges::sort(entries);
+    const std::string hash = DigestOf(std::string(salt) + digest + absl::StrJoin(entries, ","));
+    uint64_t& number = fingerprints[caller->name()];
+    for (size_t i = 0; i < sizeof(number); ++i)
+      number = number << 8 | static_cast<uint8_t>(hash[i]);
+  }
+  return fingerprints;
 }
 
 }  // namespace holdfast::auth

@@ -9,6 +9,7 @@
 #define HOLDFAST_SERVER_AUTH_TOKEN_FILES_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -40,6 +41,9 @@ class TokenFiles {
 
   // nullptr: no file has this secret.
   std::shared_ptr<Caller> Find(std::string_view secret) const;
+  // By identity: a hash of the secret, the permissions and `salt`. It would let an attacker test
+  // guesses of a weak secret, so only other nodes may see it.
+  std::map<std::string, uint64_t> Fingerprints(std::string_view salt) const;
 
  private:
   struct Declared {

@@ -5,6 +5,10 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_CLUSTER_SERVICE_H_
 #define HOLDFAST_SERVER_CLUSTER_CLUSTER_SERVICE_H_
 
+#include <functional>
+#include <map>
+#include <string>
+
 #include "proto/holdfast/v1/admin.pb.h"
 #include "rpc/service.h"
 #include "server/cluster/cluster_admin.h"
@@ -40,9 +44,15 @@ class ClusterService final : public rpc::Service {
   void RaiseFeatureLevel(rpc::Call*, const v1::RaiseFeatureLevelRequest*, v1::ClusterView*);
   void TransferLeadership(rpc::Call*, const v1::TransferLeadershipRequest*, v1::ClusterView*);
 
+  // Asks every node whether it would start again, and passes on the reasons of those that would
+  // not. `done` is called once, on an engine thread, and must not block.
+  void AskStartObstacles(std::function<void(std::map<NodeId, std::string>)> done) const;
+
  private:
   struct Inquiry;
 
+  using Reported = std::function<void(const peer::v1::NodeReport&, const ClusterMonitor::Reports&)>;
+  void CollectReports(Reported done) const;
   void Answer(const Inquiry& inquiry) const;
   void Change(rpc::Call* call, const MemberChange& change, v1::ClusterView* response);
   void Fill(const MembersView& members, v1::ClusterView* out) const;

@@ -71,6 +71,15 @@ void NodeReporter::Tell(Done done) {
   loop_.Post([this, done = std::move(done)]() mutable { Collect(std::move(done)); });
 }
 
+void NodeReporter::CheckFilesAndTell(Done done) {
+  loop_.Post([this, done = std::move(done)]() mutable { CheckFilesAndCollect(std::move(done)); });
+}
+
+void NodeReporter::CheckFilesAndCollect(Done done) {
+  if (!options_.after_file_check) return Collect(std::move(done));
+  options_.after_file_check([this, done = std::move(done)]() mutable { Collect(std::move(done)); });
+}
+
 void NodeReporter::Collect(Done done) {
   peer::v1::NodeReport report;
   report.set_cluster_id(options_.cluster_id);
@@ -99,6 +108,7 @@ void NodeReporter::Collect(Done done) {
   }
   if (options_.fill_findings) options_.fill_findings(status);
   if (options_.security) *report.mutable_security() = options_.security();
+  if (options_.fill_file_tokens) options_.fill_file_tokens(&report);
   cluster_->AskReplicas([this, report = std::move(report),
                          done = std::move(done)](std::vector<ReplicaProgress> replicas) mutable {
     const Membership::View members = membership_->Get();
@@ -144,9 +154,9 @@ void NodeReporter::Answer(const peer::v1::GetReportRequest& request, Done done) 
   const uint32_t level = request.prepare_level();
   const bool prepared =
       level > 0 && level <= kNewestLevel.value() && options_.prepare(FeatureLevel(level)).ok();
-  Collect([this, done = std::move(done), known = request.members_version(),
-           with_clients = request.with_clients(), for_recovery = request.for_recovery(),
-           level = prepared ? level : 0](peer::v1::NodeReport report) mutable {
+  Done complete = [this, done = std::move(done), known = request.members_version(),
+                   with_clients = request.with_clients(), for_recovery = request.for_recovery(),
+                   level = prepared ? level : 0](peer::v1::NodeReport report) mutable {
     report.set_prepared_level(level);
     if (for_recovery) FillKnownLeaders(*cluster_, &report);
     if (with_clients) {
@@ -156,7 +166,9 @@ void NodeReporter::Answer(const peer::v1::GetReportRequest& request, Done done) 
     const Membership::View members = membership_->Get();
     if (members->version > known) report.set_members(EncodeMembers(*members));
     std::move(done)(std::move(report));
-  });
+  };
+  if (request.check_files()) return CheckFilesAndCollect(std::move(complete));
+  Collect(std::move(complete));
 }
 
 }  // namespace holdfast

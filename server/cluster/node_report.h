@@ -49,14 +49,20 @@ class NodeReporter final : public rpc::Service {
     std::function<std::string()> damage = nullptr;                 // for NodeStatus. May be empty
     std::function<void(v1::NodeStatus*)> fill_findings = nullptr;  // may be empty
     std::function<peer::v1::NodeSecurity()> security = nullptr;    // may be empty
+    std::function<void(peer::v1::NodeReport*)> fill_file_tokens = nullptr;  // may be empty
+    // As StartCheck::AfterCheck. May be empty.
+    std::function<void(Task)> after_file_check = nullptr;
   };
   NodeReporter(Options options, ClusterNode* cluster, const Membership* membership);
 
   // `done` is called once, on an engine thread, with a report without members. Never blocks.
   using Done = absl::AnyInvocable<void(peer::v1::NodeReport) &&>;
   void Tell(Done done);
+  // The same after a check of the files that the next start needs, which may take most of a second.
+  void CheckFilesAndTell(Done done);
   // Runs a slow task on the reporter's thread, where it holds up no shard.
   void Post(Task task) { loop_.Post(std::move(task)); }
+  Executor* executor() { return &loop_; }
   // Waits for the callbacks in Options to return. Later requests are dropped.
   void Stop() { loop_.Stop(); }
 
@@ -72,8 +78,9 @@ class NodeReporter final : public rpc::Service {
   void GetReportByDetour(const std::string& request, ForwardServer::Reply reply);
 
  private:
-  // These two may wait for the disk, so they run on loop_.
+  // These may wait for the disk, so they run on loop_.
   void Collect(Done done);
+  void CheckFilesAndCollect(Done done);
   void Answer(const peer::v1::GetReportRequest& request, Done done);
 
   const Options options_;

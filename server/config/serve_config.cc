@@ -2,8 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -155,6 +157,9 @@ ParsedServe ParseServe(int argc, const char* const* argv,
     return {.config = std::nullopt, .exit_code = exit_code};
   }
   absl::StatusOr<ServeConfig> config = sources.Read();
+  for (const std::string& warning : sources.warnings()) {
+    std::cerr << "holdfast serve: " << warning << "\n";
+  }
   absl::Status status = config.ok() ? CheckTogether(*config) : config.status();
   if (status.ok() && sources.is_check() && check_files != nullptr) status = check_files(*config);
   if (!status.ok()) {
@@ -169,6 +174,12 @@ ParsedServe ParseServe(int argc, const char* const* argv,
   config->arguments.assign(argv, argv + argc);
   config->config_file = sources.file();
   return {.config = *std::move(config), .exit_code = 0};
+}
+
+bool CanReadServeAgain(const ServeConfig& config) {
+  std::error_code ignored;
+  return !config.config_file.empty() && config.config_file != "-" &&
+         !std::filesystem::is_other(config.config_file, ignored);
 }
 
 absl::StatusOr<ServeConfig> ReadServeAgain(const ServeConfig& config) {

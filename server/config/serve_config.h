@@ -133,6 +133,8 @@ struct ParsedServe {
 ParsedServe ParseServe(int argc, const char* const* argv,
                        absl::Status (*check_files)(const ServeConfig&) = nullptr);
 
+// False without a configuration file, and for a pipe, which has nothing more to give.
+bool CanReadServeAgain(const ServeConfig& config);
 // The settings that a restart would have now, with the configuration file as it is now.
 // Errors: the file cannot be read, or is wrong. The message may quote it.
 absl::StatusOr<ServeConfig> ReadServeAgain(const ServeConfig& config);

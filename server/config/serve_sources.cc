@@ -4,7 +4,6 @@
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
@@ -31,15 +30,15 @@ bool HoldsNode(const std::string& directory) {
 // Version 0.1.0 read only a part of some paths. A node that has its data where that led must not
 // begin again on an empty directory.
 absl::Status CheckReadBefore(const ConfigEntry& entry, const ServeSetting& setting,
-                             const std::string& where) {
+                             const std::string& where, std::vector<std::string>* warnings) {
   if (!setting.was_in_first_version) return absl::OkStatus();
   const std::string before = ValueAsReadBefore(entry);
   ServeConfig unused;
   if (before == entry.value || !setting.read(before, &unused).ok()) return absl::OkStatus();
   if (setting.name != "data-dir") {
-    std::cerr << "holdfast serve: " << where << ": " << entry.key << " is '"
-              << Printable(entry.value) << "'; earlier versions read '" << Printable(before)
-              << "'. To silence this warning, put quotes around the value.\n";
+    warnings->push_back(absl::StrCat(where, ": ", entry.key, " is '", Printable(entry.value),
+                                     "'; earlier versions read '", Printable(before),
+                                     "'. To silence this warning, put quotes around the value."));
     return absl::OkStatus();
   }
   if (HoldsNode(entry.value) || !HoldsNode(before)) return absl::OkStatus();
@@ -144,7 +143,7 @@ absl::Status ServeSources::TakeEntry(const ConfigEntry& entry, const std::string
         absl::StrCat(status.message(), "; put the comment on its own line"));
   }
   RETURN_IF_ERROR(status);
-  return flag->setting->holds_text ? CheckReadBefore(entry, *flag->setting, where)
+  return flag->setting->holds_text ? CheckReadBefore(entry, *flag->setting, where, &warnings_)
                                    : absl::OkStatus();
 }
 

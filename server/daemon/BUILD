@@ -5,7 +5,10 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = ["//tests/cluster:health_test"],
     linkopts = ["-Wl,--wrap=pthread_create"],  # see exhaustion.cc
-    test_deps = ["//storage/faulty"],
+    test_deps = [
+        "//base/testing",
+        "//storage/faulty",
+    ],
     unit = "daemon",
     deps = [
         "//base",

@@ -45,6 +45,7 @@
 #include "server/daemon/serve_ailments.h"
 #include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_data.h"
+#include "server/daemon/serve_files.h"
 #include "server/daemon/serve_findings.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_memory.h"
@@ -282,7 +283,10 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedPort
           .zone = config.zone,
           .damage = [member] { return DamageReport(member->data); },
           .fill_findings = FindingsSource(config, ports),
-          .security = [member] { return member->data.security->Report(); }},
+          .security = [member] { return member->data.security->Report(); },
+          .fill_file_tokens = std::bind_front(FillFileTokens, std::cref(*ports)),
+          .after_file_check =
+              [member](Task done) { member->start_check->AfterCheck(std::move(done)); }},
       member->cluster.get(), member->membership.get());
 }
 
@@ -359,6 +363,7 @@ void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedPorts* p
   member->inviter =
       std::make_unique<Inviter>(identity, member->membership.get(), member->process.names.get());
   member->reporter = MakeReporter(config, ports, member);
+  member->start_check = MakeStartCheck(config, member);
   member->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
@@ -505,9 +510,7 @@ PortCallbacks CallbacksInto(const ServedPorts* ports) {
 }
 
 absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
-  RETURN_IF_ERROR(CheckPushFiles(config));  // before a data directory is made
-  RETURN_IF_ERROR(CheckAuthFiles(config));
-  RETURN_IF_ERROR(OpenTls(config, &node->process));
+  RETURN_IF_ERROR(ReadServeFiles(config, &node->process));  // before a data directory is made
   node->process.tls->Watch();
   reasons->OnReload([&config, node] {
     node->process.tls->Reload();
@@ -600,10 +603,8 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 }  // namespace
 
 absl::Status CheckServeFiles(const ServeConfig& config) {
-  RETURN_IF_ERROR(CheckPushFiles(config));
-  RETURN_IF_ERROR(CheckAuthFiles(config));
   ServedProcess process;
-  return OpenTls(config, &process);
+  return ReadServeFiles(config, &process);
 }
 
 int Serve(const ServeConfig& config) {

@@ -22,8 +22,10 @@
 #include "server/daemon/recovered_start.h"
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_damage.h"
+#include "server/daemon/serve_placement.h"
 #include "server/daemon/serve_recovery.h"
 #include "server/daemon/serve_safeguards.h"
+#include "server/daemon/serve_security.h"
 #include "server/services/backup/restored_founder.h"
 
 namespace holdfast {
@@ -76,6 +78,14 @@ absl::Status CheckTestClockUse(const ServeConfig& config) {
   if (!HoldsNode(config.data_dir) && !IsBeingRebuilt(config.data_dir)) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "--test-clock needs an empty data directory, but ", config.data_dir, " has a node's data"));
+}
+
+absl::Status CheckSyncSuits(const ServeConfig& config, const MembersView& members) {
+  if (members.members.size() < 2 || config.sync_interval == absl::ZeroDuration()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",
+                                                    config.data_dir, " belongs to a cluster"));
 }
 
 // Before a node begins on an empty directory: it may be a member whose disk is not mounted.
@@ -197,12 +207,20 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
   RETURN_IF_ERROR(CheckIsAmong(members, *data->dir));
   RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir, *data->process.tls));
   *membership = std::make_unique<Membership>(members);
-  if (members.members.size() > 1 && config.sync_interval != absl::ZeroDuration()) {
-    return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",
-                                                      config.data_dir, " belongs to a cluster"));
-  }
+  RETURN_IF_ERROR(CheckSyncSuits(config, members));
   RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, data));
   return AdoptSafeguards(config, *(*membership)->Get(), data);
+}
+
+absl::Status CheckDataDirReopens(const ServeConfig& config, const NodeTls& tls) {
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<const DataDir> dir,
+      DataDir::Inspect(config.data_dir, {.node = NodeId(config.node_id), .shards = config.shards}));
+  RETURN_IF_ERROR(CheckSafeguards(config, *dir));
+  ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*dir));
+  RETURN_IF_ERROR(CheckSyncSuits(config, members));
+  if (members.members.size() > 1) RETURN_IF_ERROR(CheckClusterSecurity(config, tls));
+  return ReadStoredPlacement(*dir).status();
 }
 
 void LogEmptyCluster(const ServeConfig& config, const ServedData& data) {

@@ -1,6 +1,6 @@
 // The start of a node: opens its data directory, and takes a new one into its cluster.
 //
-// Thread-safety: from the main thread.
+// Thread-safety: from the main thread, unless a function says otherwise.
 
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
@@ -20,6 +20,9 @@ namespace holdfast {
 // DataDir::Open and of the calls to other nodes.
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
                          std::unique_ptr<Membership>* membership);
+
+// The checks of OpenDataDir that need no lock and no other node. Changes nothing. Any thread.
+absl::Status CheckDataDirReopens(const ServeConfig& config, const NodeTls& tls);
 
 // Logs a line if this start has founded a cluster without jobs.
 void LogEmptyCluster(const ServeConfig& config, const ServedData& data);

@@ -70,6 +70,7 @@ void FillServiceFindings(const ServedPorts& ports, v1::NodeStatus* status) {
   status->set_requires_tls(RequiresTls(ports));
   for (const std::string& door : OpenDoors(ports)) AddFinding(ProblemKind::kNodeOpen, door, status);
   AddFinding(ProblemKind::kFileDamaged, DamagedFileFinding(*ports.data.scrubber), status);
+  AddFinding(ProblemKind::kStartBlocked, ports.member.start_check->Finding(), status);
   AddFinding(ProblemKind::kLogLinesDropped, DroppedLinesFinding(), status);
   for (const std::string& each : ports.process.auth->ExpiryFindings()) {
     AddFinding(ProblemKind::kTokenExpiring, each, status);
@@ -90,6 +91,13 @@ std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, S
     FillLayoutFindings(&ports->member, status);
     FillFailoverFacts(ports->member, command, status);
   };
+}
+
+void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report) {
+  if (!ports.has_open_ports) return;
+  const auto tokens = ports.process.auth->FileTokenFingerprints(report->cluster_id());
+  if (!tokens.has_value()) return;
+  report->mutable_file_tokens()->mutable_fingerprints()->insert(tokens->begin(), tokens->end());
 }
 
 }  // namespace holdfast

@@ -16,6 +16,9 @@ namespace holdfast {
 // the reporter's thread for every status request, so it must be quick.
 std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedPorts* ports);
 
+// Adds the fingerprints of this node's file tokens, if only nodes can read the report.
+void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_DAEMON_SERVE_FINDINGS_H_

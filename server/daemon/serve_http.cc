@@ -25,6 +25,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/placement/redundancy.h"
 #include "server/cluster/status/cluster_status.h"
+#include "server/cluster/status/token_comparison.h"
 #include "server/config/address.h"
 #include "server/daemon/serve_iron.h"
 #include "server/daemon/serve_placement.h"
@@ -301,11 +302,12 @@ void MeasureMembers(const ClusterMonitor::Reports& reports, ServedMember* member
     if (!heard.status.ok()) *round[other].status.mutable_damage() = DamageOf(heard.status);
     if (heard.status.ok()) member->layout.NoteZone(other, heard.report.status().zone());
   }
-  member->reporter->Tell([member, round = std::move(round),
+  member->reporter->Tell([member, round = std::move(round), tokens = TokenComparison(reports),
                           standbys = StandbyRoundOf(reports, *member),
                           asked = MonotonicTime::Now()](const peer::v1::NodeReport& own) mutable {
     const NodeId self(own.node_id());
     round[self] = {.answered = true, .status = own.status()};
+    tokens.AddFindings(own, &round[self].status);
     const Membership::View members = member->membership->Get();
     std::erase_if(round, [&](const auto& one) { return members->Find(one.first) == nullptr; });
     for (auto& [id, report] : round) {

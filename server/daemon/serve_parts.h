@@ -34,6 +34,7 @@
 #include "server/daemon/clock_keeper.h"
 #include "server/daemon/disk_probe.h"
 #include "server/daemon/disk_watch.h"
+#include "server/daemon/start_check.h"
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/grpc/grpc_server.h"
@@ -41,6 +42,7 @@
 #include "server/net/connection_limit.h"
 #include "server/net/descriptors.h"
 #include "server/net/http/http_server.h"
+#include "server/net/lazy_loop.h"
 #include "server/net/tls/node_tls.h"
 #include "server/services/backup/backup_service.h"
 #include "server/services/calls/worker_registry.h"
@@ -121,6 +123,8 @@ struct ServedMember {
   std::unique_ptr<ClusterNode> cluster;
   std::unique_ptr<ClusterAdmin> admin;
   std::unique_ptr<NodeReporter> reporter;
+  std::unique_ptr<StartCheck> start_check;  // on the reporter's thread
+  LazyLoop start_check_thread{"start_check"};
   std::unique_ptr<ClusterMonitor> monitor;
   std::unique_ptr<DiskWatch> disk_watch;
   std::unique_ptr<ClientCounts> clients;  // of the other nodes

@@ -29,17 +29,8 @@ uint32_t ReplicasOfFlag(const ServeConfig& config) {
 
 // A founder keeps its flag, in case it stops before the cluster has agreed on a table.
 absl::StatusOr<PlacementTable> StoredPlacement(const ServeConfig& config, const ServedData& data) {
-  ASSIGN_OR_RETURN(const std::string bytes, data.dir->ReadPlacement());
-  if (!bytes.empty()) {
-    absl::StatusOr<PlacementTable> table = DecodePlacement(bytes);
-    if (table.ok() && table->is_placed() &&
-        table->rows.size() != data.dir->identity().cluster.shards) {
-      table = absl::DataLossError("it has another number of shards");
-    }
-    if (table.ok()) return table;
-    return absl::Status(table.status().code(),
-                        absl::StrCat(data.dir->path(), "/placement: ", table.status().message()));
-  }
+  ASSIGN_OR_RETURN(std::optional<PlacementTable> stored, ReadStoredPlacement(*data.dir));
+  if (stored.has_value()) return *std::move(stored);
   PlacementTable wish;
   if (data.founds_cluster && ReplicasOfFlag(config) != kAllReplicas) {
     wish.settings.replicas = ReplicasOfFlag(config);
@@ -49,6 +40,18 @@ absl::StatusOr<PlacementTable> StoredPlacement(const ServeConfig& config, const 
 }
 
 }  // namespace
+
+absl::StatusOr<std::optional<PlacementTable>> ReadStoredPlacement(const DataDir& dir) {
+  ASSIGN_OR_RETURN(const std::string bytes, dir.ReadPlacement());
+  if (bytes.empty()) return std::optional<PlacementTable>();
+  absl::StatusOr<PlacementTable> table = DecodePlacement(bytes);
+  if (table.ok() && table->is_placed() && table->rows.size() != dir.identity().cluster.shards) {
+    table = absl::DataLossError("it has another number of shards");
+  }
+  if (table.ok()) return std::optional(*std::move(table));
+  return absl::Status(table.status().code(),
+                      absl::StrCat(dir.path(), "/placement: ", table.status().message()));
+}
 
 absl::Status PreparePlacement(const ServeConfig& config, ServedMember* member,
                               ClusterNode::Options* options) {

@@ -8,12 +8,16 @@
 #include <set>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/types.h"
 #include "server/cluster/cluster_node.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_parts.h"
 
 namespace holdfast {
+
+// nullopt: the directory has no table. Errors: it cannot be read, or is damaged. Any thread.
+absl::StatusOr<std::optional<PlacementTable>> ReadStoredPlacement(const DataDir& dir);
 
 // Fills in the options of the node's PlacementAgent. Errors: the stored table cannot be read.
 // REQUIRES: the node has its data directory and its engine.

@@ -105,7 +105,9 @@ absl::Status StartServices(const ServeConfig& config, const PortCallbacks& ports
                       [services](const std::string& queue, std::function<void(WorkerFacts)> done) {
                         services->manager->AskAbout(queue, std::move(done));
                       });
-  services->placement_service = MakePlacementService(services->member.cluster->placement());
+  services->placement_service = MakePlacementService(
+      services->member.cluster->placement(),
+      std::bind_front(&ClusterService::AskStartObstacles, services->member.service.get()));
   const auto is_placed = [services] {
     return services->member.cluster->placement()->table()->is_placed();
   };

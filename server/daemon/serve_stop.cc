@@ -107,6 +107,8 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->process.auth->Stop();
   node->member.engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
                                                             : Flusher::LastFlush::kSkip);
+  limit.WaitFor("the check of its settings and files");
+  node->member.start_check_thread.Stop();
   limit.WaitFor("its stores to close");
   node.reset();
 }

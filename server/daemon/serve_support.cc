@@ -1,10 +1,8 @@
 #include "server/daemon/serve_support.h"
 
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -48,12 +46,8 @@ void StartSupport(const PortCallbacks& ports, ServedServices* services) {
 }
 
 bool ReloadSettings(const ServeConfig& config, RuntimeSettings* settings) {
-  // A pipe has nothing more to give, and reading it could block the handling of signals.
-  std::error_code ignored;
-  if (config.config_file.empty() || config.config_file == "-" ||
-      std::filesystem::is_other(config.config_file, ignored)) {
-    return false;
-  }
+  // Reading a pipe could block the handling of signals.
+  if (!CanReadServeAgain(config)) return false;
   const absl::StatusOr<ServeConfig> again = ReadServeAgain(config);
   if (!again.ok()) {
     LogEvent(Severity::kError, "settings_reload_failed",

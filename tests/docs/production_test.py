@@ -107,7 +107,7 @@ class ProductionTest(unittest.TestCase):
         first, second = self.machines[1], self.machines[2]
         self.assertEqual(first.services["holdfast-backup"].wait(), 0)
         verdicts = json.loads(first.shell("holdfast cluster check --wait 2m --format json"))
-        self.assertEqual([verdict["ok"] for verdict in verdicts.values()], [True] * 3)
+        self.assertEqual([verdict["ok"] for verdict in verdicts.values()], [True] * 4)
         (create,) = re.findall(r"`(holdfast token create .*?)`", PAGE.read_text("utf-8"))
         first.shell(f"{create} >mailer.token; holdfast enqueue mail hi --token-file mailer.token")
         stranger = "holdfast enqueue mail x --endpoint 10.0.0.3:7400"

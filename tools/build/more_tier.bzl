@@ -57,6 +57,7 @@ MORE_TESTS = [
     "//tests/api/security:expiry_test",
     "//tests/api/security:identities_test",
     "//tests/api/security:matrix_test",
+    "//tests/api/security:node_files_test",
     "//tests/api/security:placed_test",
     "//tests/api/security:providers_test",
     "//tests/api/security:remembered_test",

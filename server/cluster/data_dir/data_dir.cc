@@ -257,6 +257,18 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenForRepair(const std::strin
       path, " was created for a cluster that the node never joined, so it has no jobs"));
 }
 
+absl::StatusOr<std::unique_ptr<const DataDir>> DataDir::Inspect(const std::string& path,
+                                                                const Wanted& wanted) {
+  std::unique_ptr<DataDir> dir(new DataDir(path, -1));
+  ASSIGN_OR_RETURN(const bool is_used, dir->Load());
+  if (!is_used) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the data directory ", path, " has no readable identity.json, so it holds no node"));
+  }
+  RETURN_IF_ERROR(dir->CheckIsWanted(wanted));
+  return std::unique_ptr<const DataDir>(std::move(dir));
+}
+
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Lock(const std::string& path) {
   const std::string lock = path + "/LOCK";
   const int fd = open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
@@ -270,7 +282,9 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Lock(const std::string& path) 
   return dir;
 }
 
-DataDir::~DataDir() { close(lock_fd_); }
+DataDir::~DataDir() {
+  if (lock_fd_ >= 0) close(lock_fd_);
+}
 
 absl::StatusOr<bool> DataDir::Load() {
   const std::string path = path_ + "/identity.json";
@@ -282,21 +296,7 @@ absl::StatusOr<bool> DataDir::Load() {
   return true;
 }
 
-absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
-  ASSIGN_OR_RETURN(const bool is_used, Load());
-  if (!is_used) {
-    if (access(absl::StrCat(path_, "/", kRestoringFolder).c_str(), F_OK) == 0) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "the restore into ", path_, " did not finish: run holdfast backup restore again"));
-    }
-    if (HoldsFiles(path_) && !IsBeingRebuilt(path_)) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(path_,
-                       " has files but no identity.json, so it is damaged or not a Holdfast data "
-                       "directory. Use an empty directory"));
-    }
-    ASSIGN_OR_RETURN(identity_, Draw(wanted));
-  }
+absl::Status DataDir::CheckIsWanted(const Wanted& wanted) const {
   if (identity_.node != wanted.node) {
     return absl::FailedPreconditionError(
         absl::StrCat(path_, " belongs to node ", identity_.node.value(), ", not to node ",
@@ -314,12 +314,31 @@ absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
                        " was created for a cluster that the node has not joined yet: start it with "
                        "the same --initial-cluster again, or use an empty directory"));
     }
-    if (wanted.shards != 0) identity_.cluster.shards = wanted.shards;
   } else if (wanted.shards != 0 && identity_.cluster.shards != wanted.shards) {
     return absl::FailedPreconditionError(absl::StrCat(
         path_, " has ", identity_.cluster.shards, " shards, not ", wanted.shards,
         ": the number is fixed when a cluster is created. Start the node without --shards"));
   }
+  return absl::OkStatus();
+}
+
+absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
+  ASSIGN_OR_RETURN(const bool is_used, Load());
+  if (!is_used) {
+    if (access(absl::StrCat(path_, "/", kRestoringFolder).c_str(), F_OK) == 0) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the restore into ", path_, " did not finish: run holdfast backup restore again"));
+    }
+    if (HoldsFiles(path_) && !IsBeingRebuilt(path_)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(path_,
+                       " has files but no identity.json, so it is damaged or not a Holdfast data "
+                       "directory. Use an empty directory"));
+    }
+    ASSIGN_OR_RETURN(identity_, Draw(wanted));
+  }
+  RETURN_IF_ERROR(CheckIsWanted(wanted));
+  if (!identity_.has_cluster() && wanted.shards != 0) identity_.cluster.shards = wanted.shards;
   Identity identity = identity_;
   ++identity.incarnation;
   RETURN_IF_ERROR(Replace(std::move(identity)));

@@ -96,6 +96,10 @@ class DataDir {
   // Locks a directory that is of a cluster, to repair it, and changes nothing. Errors:
   // FAILED_PRECONDITION (another process uses it; it is of no cluster), and else as Open.
   static absl::StatusOr<std::unique_ptr<DataDir>> OpenForRepair(const std::string& path);
+  // Reads a used directory without its lock, and changes nothing. Errors: FAILED_PRECONDITION (it
+  // has no identity), and else as Open.
+  static absl::StatusOr<std::unique_ptr<const DataDir>> Inspect(const std::string& path,
+                                                                const Wanted& wanted);
   ~DataDir();
   DataDir(const DataDir&) = delete;
   DataDir& operator=(const DataDir&) = delete;
@@ -150,10 +154,11 @@ class DataDir {
   // False: there is no identity.json.
   absl::StatusOr<bool> Load();
   absl::Status LoadOrCreate(const Wanted& wanted);
+  absl::Status CheckIsWanted(const Wanted& wanted) const;
   absl::Status Replace(Identity identity);
 
   const std::string path_;
-  const int lock_fd_;
+  const int lock_fd_;  // -1: it is only inspected
   Identity identity_;
   absl::Mutex raising_;
   FeatureLevel raised_ ABSL_GUARDED_BY(raising_) = kFirstLevel;

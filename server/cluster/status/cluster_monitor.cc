@@ -46,10 +46,14 @@ void ClusterMonitor::Remove() {
   --under_way_;
 }
 
-void ClusterMonitor::Ask(Done done) {
-  executor_->Post([this, done = std::move(done)]() mutable {
+void ClusterMonitor::Ask(Done done, Files files) {
+  executor_->Post([this, files, done = std::move(done)]() mutable {
     if (stopped_) return std::move(done)({});
-    if (is_partial_) return waiting_for_all_.push_back(std::move(done));
+    if (waiting_.empty()) files_ = files;
+    if (is_partial_ || files > files_) {
+      waiting_for_next_.emplace_back(std::move(done), files);
+      return;
+    }
     waiting_.push_back(std::move(done));
     if (waiting_.size() == 1) BeginRound();
   });
@@ -64,6 +68,7 @@ void ClusterMonitor::Tick() {
   executor_->RunAt(executor_->MonotonicMicros() + options_.every_micros, [this] { Tick(); });
   if (!waiting_.empty()) return;
   waiting_.push_back([](const Reports&) {});
+  files_ = Files::kAsKnown;
   BeginRound(options_.routine_nodes ? options_.routine_nodes() : std::nullopt);
 }
 
@@ -88,6 +93,7 @@ void ClusterMonitor::Send(NodeId node, const PeerPlace& place, uint64_t members_
   call->node = node;
   call->request.set_members_version(members_version);
   call->request.set_prepare_level(prepare_.value());
+  call->request.set_check_files(files_ == Files::kCheck);
   call->context.set_deadline(GrpcDeadline(options_.patience));
   Add();
   call->sent_wall_micros = executor_->WallMicros();
@@ -151,7 +157,7 @@ void ClusterMonitor::EndRound() {
   }
   if (options_.on_round) options_.on_round(reports);
   is_partial_ = false;
-  for (Done& done : std::exchange(waiting_for_all_, {})) Ask(std::move(done));
+  for (auto& [done, files] : std::exchange(waiting_for_next_, {})) Ask(std::move(done), files);
   // They may ask again.
   for (Done& done : std::exchange(waiting_, {})) std::move(done)(reports);
 }

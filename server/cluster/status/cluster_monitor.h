@@ -9,7 +9,7 @@
 // nobody sends it entries, and the others refuse its streams. Nothing is concluded from silence.
 //
 // Bounds: one round at a time, of one request to each other member and at most Options::patience;
-// whoever asks meanwhile is answered with its end.
+// concurrent callers share its result, unless they need more than it asks.
 // Thread-safety: Ask is thread-safe; Start and Stop from one thread, which is not the executor's.
 // Ownership: executor and membership outlive it, and the executor runs until Stop has returned.
 
@@ -27,6 +27,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -74,6 +75,8 @@ class ClusterMonitor {
     std::function<bool(NodeId, const peer::v1::GetReportRequest&, Replied)> ask_by_detour = nullptr;
   };
   using Done = absl::AnyInvocable<void(const Reports&) &&>;
+  // Whether the nodes first read the files that their next start needs.
+  enum class Files : uint8_t { kAsKnown, kCheck };
 
   ClusterMonitor(Options options, Executor* executor, Membership* membership);
   // REQUIRES: never started, or stopped.
@@ -85,7 +88,7 @@ class ClusterMonitor {
   // Nothing is asked any more. Returns when the last call has ended; whoever waits is answered.
   void Stop();
   // `done` is called once, on the executor; with nothing after Stop. It must not block.
-  void Ask(Done done);
+  void Ask(Done done, Files files = Files::kAsKnown);
   // Later rounds also ask each node to write the level into its data directory. Any thread.
   void PrepareLevel(FeatureLevel level);
 
@@ -120,11 +123,12 @@ class ClusterMonitor {
   bool stopped_ = true;
   FeatureLevel prepare_;  // 0: nothing
   std::map<NodeId, NodeLine> lines_;
-  std::vector<std::unique_ptr<Call>> calls_;  // of the round under way
-  size_t unanswered_ = 0;                     // of them
-  std::vector<Done> waiting_;                 // not empty: a round is under way
-  bool is_partial_ = false;                   // that round leaves out some members
-  std::vector<Done> waiting_for_all_;         // came during a partial round
+  std::vector<std::unique_ptr<Call>> calls_;              // of the round under way
+  size_t unanswered_ = 0;                                 // of them
+  std::vector<Done> waiting_;                             // not empty: a round is under way
+  bool is_partial_ = false;                               // that round leaves out some members
+  Files files_ = Files::kAsKnown;                         // of that round
+  std::vector<std::pair<Done, Files>> waiting_for_next_;  // need more than that round asks
   ClockWatch clocks_;
 
   absl::Mutex mutex_;

@@ -61,12 +61,13 @@ class Other final : public peer::v1::Report::CallbackService {
   }
 
   grpc::ServerUnaryReactor* GetReport(grpc::CallbackServerContext* context,
-                                      const peer::v1::GetReportRequest*,
+                                      const peer::v1::GetReportRequest* request,
                                       peer::v1::NodeReport* response) override {
     absl::MutexLock lock(&mutex_);
     asked_ = true;
     if (silent_) return new Silence();
     *response = report_;
+    if (request->check_files()) response->mutable_status()->add_warnings("checked");
     if (report_.wall_micros() == 0) {
       response->set_wall_micros(absl::ToUnixMicros(absl::Now() + ahead_));
     }
@@ -167,6 +168,23 @@ TEST_F(ClusterMonitorTest, HearsWhatTheOtherSaysAndHowItsClockIs) {
   ASSERT_TRUE(heard.status.ok()) << heard.status;
   EXPECT_EQ(heard.report.status().version(), "0.1.0");
   EXPECT_LE(std::abs(heard.clock.micros - 90'000'000), heard.clock.uncertainty_micros + 1);
+}
+
+TEST_F(ClusterMonitorTest, CheckOfFilesDoesNotShareARoundWithoutOne) {
+  int checks = 0;
+  absl::Notification asked;
+  loop_.Post([&] {
+    monitor_->Ask([](const ClusterMonitor::Reports&) {});
+    monitor_->Ask(
+        [&](const ClusterMonitor::Reports& heard) {
+          checks = heard.at(kOther).report.status().warnings_size();
+          asked.Notify();
+        },
+        ClusterMonitor::Files::kCheck);
+  });
+  asked.WaitForNotification();
+  EXPECT_EQ(checks, 1);
+  EXPECT_EQ(Ask().at(kOther).report.status().warnings_size(), 0);
 }
 
 TEST_F(ClusterMonitorTest, TellsOnceThatAClockIsWrongAndOnceThatItIsRight) {

@@ -19,6 +19,7 @@
 #include "server/cluster/status/finding_list.h"
 #include "server/cluster/status/shard_leaders.h"
 #include "server/cluster/status/standby_status.h"
+#include "server/cluster/status/token_comparison.h"
 
 namespace holdfast {
 namespace {
@@ -91,7 +92,8 @@ void FillShards(const PlacementTable& table, v1::ClusterView* view) {
       std::ranges::count(view->members(), v1::MEMBER_STATE_VOTER, &v1::Member::state));
   for (v1::Member& member : *view->mutable_members()) {
     std::vector<bool>& keeps_up = copies[NodeId(member.node_id())];
-    keeps_up = member.has_status() ? Follow(leaders, shards.size(), &member) : std::vector<bool>(shards.size());
+    keeps_up = member.has_status() ? Follow(leaders, shards.size(), &member)
+                                   : std::vector<bool>(shards.size());
     const bool keeps_all = has_rows ? member.state() == v1::MEMBER_STATE_LEARNER
                                     : member.state() != v1::MEMBER_STATE_LEAVING;
     for (size_t i = 0; keeps_all && !member.has_standby() && i < shards.size(); ++i) {
@@ -134,6 +136,7 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
     const auto heard = others.find(node);
     if (member.node_id() == view->node_id()) {
       FillMember({.status = absl::OkStatus(), .report = own, .clock = {}}, &member);
+      TokenComparison(others).AddFindings(own, member.mutable_status());
     } else if (heard != others.end()) {
       FillMember(heard->second, &member);
     }

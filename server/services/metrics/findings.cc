@@ -24,7 +24,7 @@ void AddFinding(ProblemKind kind, const std::string& message, v1::NodeStatus* st
   // Other nodes could not parse a report with invalid UTF-8.
   finding->set_message(Printable(message));
   finding->set_of_cluster(kind != ProblemKind::kNodeOpen && kind != ProblemKind::kLogLinesDropped &&
-                          kind != ProblemKind::kFileDamaged &&
+                          kind != ProblemKind::kFileDamaged && kind != ProblemKind::kStartBlocked &&
                           kind != ProblemKind::kStandbyUnprotected);
 }
 

@@ -3,8 +3,8 @@
 //   AddFinding ──▶ NodeStatus.findings ──▶ ClusterView.warnings: cluster status, the console
 //                                     └──▶ problems: holdfast problems, holdfast_problems, alerts
 //
-// A finding affects no shard's health, no readiness and no exit code. A new kind needs a row in
-// problem.h, an alert, and a call in server/daemon/serve_findings.cc.
+// A finding affects no shard's health, no readiness and no exit code of `cluster status`. A new
+// kind needs a row in problem.h, an alert, and a call in server/daemon/serve_findings.cc.
 //
 // Thread-safety: functions without state.
 

@@ -64,6 +64,8 @@ enum class ProblemKind : uint8_t {
   kVotersSplit,
   kStandbyRemoved,
   kFileDamaged,
+  kStartBlocked,
+  kTokensDiffer,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -98,6 +100,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"token_expiring", Urgency::kWarning},    {"log_lines_dropped", Urgency::kWarning},
     {"one_disk", Urgency::kWarning},          {"voters_split", Urgency::kWarning},
     {"standby_removed", Urgency::kNotice},    {"file_damaged", Urgency::kCritical},
+    {"start_blocked", Urgency::kWarning},     {"tokens_differ", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

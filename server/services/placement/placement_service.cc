@@ -77,8 +77,10 @@ Violation ReadPlacementChange(const plv1::PinShardRequest& request, PlacementCha
 
 class PlacementService final : public rpc::Service {
  public:
-  explicit PlacementService(PlacementAgent* agent)
-      : Service("holdfast.placement.v1.Placement", rpc::Audience::kOperators), agent_(agent) {
+  PlacementService(PlacementAgent* agent, StartObstaclesSource ask_start_obstacles)
+      : Service("holdfast.placement.v1.Placement", rpc::Audience::kOperators),
+        agent_(agent),
+        ask_start_obstacles_(std::move(ask_start_obstacles)) {
     Serve("GetPlacement", &PlacementService::Get);
     Serve("UpdatePlacement", &PlacementService::Change<plv1::UpdatePlacementRequest>);
     Serve("DrainNode", &PlacementService::Change<plv1::DrainNodeRequest>);
@@ -91,10 +93,15 @@ class PlacementService final : public rpc::Service {
 
   void Get(rpc::Call* call, const plv1::GetPlacementRequest*, plv1::PlacementView* response) {
     if (!Admit(call)) return;
-    agent_->Ask(Answer(call, [response](const PlacementCase& now) {
-      FillPlacementView(now, response);
-      return absl::OkStatus();
-    }));
+    // The survey comes last, so that the verdict on the majorities is as recent as possible.
+    ask_start_obstacles_([this, call, response](StartObstacles obstacles) {
+      agent_->Ask(
+          Answer(call, [response, obstacles = std::move(obstacles)](const PlacementCase& now) {
+            FillPlacementView(now, response);
+            AddStartObstacles(obstacles, response);
+            return absl::OkStatus();
+          }));
+    });
   }
 
   void ForecastRemoval(rpc::Call* call, const plv1::PlanRemovalRequest* request,
@@ -152,14 +159,16 @@ class PlacementService final : public rpc::Service {
   }
 
   PlacementAgent* const agent_;
+  const StartObstaclesSource ask_start_obstacles_;
   std::atomic<int> calls_ = 0;
   LazyLoop loop_{"placement"};
 };
 
 }  // namespace
 
-std::unique_ptr<rpc::Service> MakePlacementService(PlacementAgent* agent) {
-  return std::make_unique<PlacementService>(agent);
+std::unique_ptr<rpc::Service> MakePlacementService(PlacementAgent* agent,
+                                                   StartObstaclesSource ask_start_obstacles) {
+  return std::make_unique<PlacementService>(agent, std::move(ask_start_obstacles));
 }
 
 }  // namespace holdfast

@@ -9,15 +9,21 @@
 #ifndef HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_SERVICE_H_
 #define HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_SERVICE_H_
 
+#include <functional>
 #include <memory>
 
 #include "rpc/service.h"
+#include "server/services/placement/placement_view.h"
 
 namespace holdfast {
 
 class PlacementAgent;
 
-std::unique_ptr<rpc::Service> MakePlacementService(PlacementAgent* agent);
+// Calls back once, on any thread.
+using StartObstaclesSource = std::function<void(std::function<void(StartObstacles)>)>;
+
+std::unique_ptr<rpc::Service> MakePlacementService(PlacementAgent* agent,
+                                                   StartObstaclesSource ask_start_obstacles);
 
 }  // namespace holdfast
 

@@ -227,6 +227,15 @@ void FillForecast(const PlacementCase& now, NodeId emptied, const std::string& n
 
 }  // namespace
 
+void AddStartObstacles(const StartObstacles& obstacles, plv1::PlacementView* view) {
+  for (plv1::NodePlacement& node : *view->mutable_nodes()) {
+    const auto found = obstacles.find(NodeId(node.node_id()));
+    if (found == obstacles.end() || node.state() == v1::MEMBER_STATE_LEAVING) continue;
+    absl::StrAppend(node.mutable_stop_obstacle(), node.can_stop() ? "" : ". Also, ", found->second);
+    node.set_can_stop(false);
+  }
+}
+
 void FillPlacementView(const PlacementCase& now, plv1::PlacementView* view) {
   view->set_version(now.table.version);
   view->set_placed(now.table.is_placed());

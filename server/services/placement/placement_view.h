@@ -5,6 +5,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_VIEW_H_
 #define HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_VIEW_H_
 
+#include <map>
+#include <string>
+
 #include "absl/status/status.h"
 #include "base/types.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
@@ -14,6 +17,11 @@
 namespace holdfast {
 
 void FillPlacementView(const PlacementCase& now, placement::v1::PlacementView* view);
+
+// Why each of these nodes would not start again.
+using StartObstacles = std::map<NodeId, std::string>;
+// Such a node cannot stop, unless it is leaving the cluster anyway.
+void AddStartObstacles(const StartObstacles& obstacles, placement::v1::PlacementView* view);
 
 // Fills all but `dry_run`. `now` has the table after `change`. It plans every move that follows,
 // which can take seconds in a large cluster.

@@ -89,6 +89,15 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "node_files_test",
+    size = "medium",
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "node_files_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "remembered_test",
     size = "medium",
     srcs = ["//tests/api/http:node"],

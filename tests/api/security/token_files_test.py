@@ -69,6 +69,17 @@ class TokenFiles(InFolder):
         self.assertRegex(kept.put("x"), "INSERTED [1-9]")
         self.assertEqual(kept.put(f"oauth {MAILER}\n"), "NOT_PERMITTED", "a secret became a job")
 
+    def test_only_nodes_can_read_the_hashes_of_the_tokens(self) -> None:
+        mount(FILES)
+        node = self.start()
+        self.assertEqual(node.admin.code("Report/GetReport"), "PERMISSION_DENIED")
+        report = node.grpc(certificate="certs/node-1").call("Report/GetReport")
+        self.assertIn("file:admin", report["file_tokens"]["fingerprints"])
+        node.stop()
+        node = SecuredNode(self, tokens_dir="tokens", auth="optional", tls_mode="allow")
+        report = node.wait_ready().grpc(certificate="certs/node-1").call("Report/GetReport")
+        self.assertNotIn("file_tokens", report)
+
     def test_check_names_the_wrong_file_and_no_secret(self) -> None:
         check = "serve --check --tokens-dir tokens"
         self.assertIn("No such file", holdfast(check, 2))
