@@ -137,6 +137,11 @@ void CliContext::Fail(const absl::Status& status) {
                  Printable(endpoint_).c_str());
     if (client_ != nullptr) HintAtTls(status, client_->options().credentials);
   }
+  // A node that waits for a slow commit does not respond in time either.
+  if (reason.empty() && !IsForeign(status) && absl::IsDeadlineExceeded(status)) {
+    std::fprintf(stderr, "holdfast: if a node runs there, look for a slow disk or overload: %s\n",
+                 Pastable("holdfast problems").c_str());
+  }
   if (absl::IsUnauthenticated(status)) {
     std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");
   }

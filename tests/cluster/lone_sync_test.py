@@ -102,6 +102,12 @@ class LoneSync(unittest.TestCase):
         self.check_hang_is_reported_until_it_ends(self.pool.submit(
             self.node.call, "Enqueue", queue="mail", jobs=[{"body": encode("x" * 20_000)}]))
 
+    def test_a_command_that_times_out_points_to_the_disk(self):
+        self.node.afflict("hang")
+        failed = self.node.cli("enqueue", "mail", "x", "--timeout", "1s", codes=[4])
+        self.node.heal()
+        self.assertIn("look for a slow disk", failed.stderr)
+
     def test_a_full_disk_refuses_a_write_of_the_loop_and_loses_nothing(self):
         node = self.node
         request = json.dumps({"queue": "mail", "jobs": [{}]})
