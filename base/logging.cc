@@ -138,6 +138,10 @@ void LogForGrpc(gpr_log_func_args* line) {
   // gRPC sends less than errors only if GRPC_VERBOSITY asks for it.
   if (line->severity != GPR_LOG_SEVERITY_ERROR)
     return LogEvent(Severity::kInfo, "grpc", line->message);
+  // Both accompany a line with the TLS alert, such as for an expired certificate. No data is
+  // corrupt.
+  const std::string_view message = line->message;
+  if (message.starts_with("Corruption detected") || message.starts_with("Decryption error")) return;
   // It logs each failed handshake, and a node redials several times a second.
   static LogLimit tls_errors;
   const std::string_view file = line->file;

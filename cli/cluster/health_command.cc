@@ -10,6 +10,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "cli/cluster/cluster_health.h"
+#include "cli/flags/tls_failure.h"
 #include "proto/grpc/health.pb.h"
 
 namespace holdfast {
@@ -34,6 +35,9 @@ Health FromError(const absl::Status& status, const Client& client) {
   const std::string message(status.message());
   if (IsForeign(status)) return {.exit_code = kExitUnreachable, .text = message};
   if (DetailsOf(status).reason.empty()) {
+    if (const std::string why = WhyTlsFails(status, client.options()); !why.empty()) {
+      return {.exit_code = kExitUnreachable, .text = why};
+    }
     return {.exit_code = kExitUnreachable,
             .text = absl::StrCat("no answer from ", client.options().endpoint, ": ", message)};
   }

@@ -11,6 +11,7 @@
 #include "cli/flags/missing_hints.h"
 #include "cli/flags/pastable.h"
 #include "cli/flags/queue_forms.h"
+#include "cli/flags/tls_failure.h"
 #include "cli/flags/typed_time.h"
 #include "client/endpoint_list.h"
 
@@ -85,6 +86,7 @@ Client& CliContext::client() {
     };
     if (absl::StatusOr<ClientCredentials> credentials = credentials_.Load(); credentials.ok()) {
       options.credentials = *std::move(credentials);
+      if (UsesTls(options.credentials)) CollectTlsErrors();
     } else {
       Misuse(credentials.status());
       credentials_unusable_ = true;
@@ -131,10 +133,13 @@ void CliContext::Fail(const absl::Status& status) {
   // With a reason a node has answered.
   if (reason.empty() && !IsForeign(status) &&
       (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status))) {
-    std::fprintf(stderr,
-                 "holdfast: no answer from %s. Is a node running there? Set its address with "
-                 "--endpoint or HOLDFAST_ENDPOINT\n",
-                 Printable(endpoint_).c_str());
+    std::string why = client_ == nullptr ? "" : WhyTlsFails(status, client_->options());
+    if (why.empty()) {
+      why = absl::StrCat("no answer from ", endpoint_,
+                         ". Is a node running there? Set its address with "
+                         "--endpoint or HOLDFAST_ENDPOINT");
+    }
+    std::fprintf(stderr, "holdfast: %s\n", Printable(why).c_str());
     if (client_ != nullptr) HintAtTls(status, client_->options().credentials);
   }
   // A node that waits for a slow commit does not respond in time either.

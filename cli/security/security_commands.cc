@@ -35,6 +35,9 @@ void RunCertCreate(const CertificateOrder& order, CliContext* context) {
       std::printf("created %s and %s, valid until %.10s\n", Printable(one.cert_path).c_str(),
                   Printable(one.key_path).c_str(), expiry.c_str());
     }
+    if (one.warning.empty()) continue;
+    std::fprintf(stderr, "holdfast: warning: %s %s\n", Printable(one.cert_path).c_str(),
+                 one.warning.c_str());
   }
 }
 
@@ -59,7 +62,9 @@ void AddCertCommands(CLI::App* app, CliContext* context) {
   create->add_option("--days", order->days, "How long the certificates are valid")
       ->capture_default_str()
       ->check(CLI::Range(1, CertificateAuthority::kLifetimeDays));
-  create->add_flag("--replace", order->replaces, "Replace existing certificates, but never the CA");
+  create->add_flag("--replace", order->replaces,
+                   "Replace existing certificates, but never the CA. A --node without hosts keeps "
+                   "its names and addresses");
   create->callback([order, context] { RunCertCreate(*order, context); });
 }
 

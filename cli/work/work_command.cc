@@ -20,6 +20,7 @@
 #include "base/warnings/warning_table.h"
 #include "cli/flags/context.h"
 #include "cli/flags/missing_hints.h"
+#include "cli/flags/tls_failure.h"
 #include "cli/jobs/follow_ups.h"
 #include "cli/output/standard_streams.h"
 #include "cli/work/child_process.h"
@@ -325,9 +326,11 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   options.give_up_is_explicit = arguments.give_up.has_value();
   options.handler_detects_service_stop = true;
   if (arguments.job_timeout > absl::ZeroDuration()) options.job_timeout = *arguments.job_timeout;
-  options.on_unreachable = [&arguments](const absl::Status& status) {
+  options.on_unreachable = [&arguments, context](const absl::Status& status) {
     if (arguments.quiet || IsForeign(status)) return;  // The worker logs foreign errors itself.
     std::fprintf(stderr, "holdfast work: %s\n", Printable(std::string(status.message())).c_str());
+    const std::string why = WhyTlsFails(status, context->client().options());
+    if (!why.empty()) std::fprintf(stderr, "holdfast work: %s\n", Printable(why).c_str());
   };
   RecentBackoffs backoffs;
   SharedIdleChild idle;

@@ -11,6 +11,7 @@ holdfast_package(
         "//base",
         "//base:logging",
         "//base:metrics_text",
+        "//base:monotonic_time",
         "//base:pure",
         "//replication/transport",
         "//server/config",

@@ -96,7 +96,7 @@ absl::StatusOr<CertificateAuthority> CertificateAuthority::Load(const PemFile& c
         absl::StrCat("holdfast cert create did not create the CA in ", certificates.name,
                      ": use another directory"));
   }
-  RETURN_IF_ERROR(CheckValidNow(own, certificates.name));
+  RETURN_IF_ERROR(CheckValidNow(own, "the certificate in " + certificates.name));
   return authority;
 }
 

@@ -11,11 +11,13 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <system_error>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/errno_status.h"
 #include "base/printable.h"
@@ -110,6 +112,31 @@ absl::StatusOr<CertificateAuthority> AuthorityAt(const std::string& stem,
   return CertificateAuthority::Load(certificate, key);
 }
 
+// Empty if there is no usable certificate. It may have expired.
+std::set<std::string> HostsOfFirstCertificate(const absl::StatusOr<PemFile>& file) {
+  if (!file.ok()) return {};
+  const absl::StatusOr<CertificateList> chain = file->Certificates();
+  if (!chain.ok()) return {};
+  std::set<std::string> hosts = CertificateHosts(chain->front().get());
+  std::erase_if(hosts, [](const std::string& host) { return !CertificateAuthority::IsHost(host); });
+  return hosts;
+}
+
+std::string RenewalWarning(std::set<std::string> old_hosts, const std::vector<std::string>& ordered,
+                           const CertificateAuthority::Issued& renewed) {
+  if (old_hosts.empty() && ordered.empty()) {
+    return "had no earlier certificate to take names from, so it is valid only for localhost. To "
+           "add names, use --node ID=HOST,...";
+  }
+  // The certificate has them in their usual spelling, which `ordered` may not.
+  for (const std::string& host :
+       HostsOfFirstCertificate(PemFile{.name = "", .text = renewed.cert_pem}))
+    old_hosts.erase(host);
+  if (old_hosts.empty()) return "";
+  return absl::StrCat("is no longer valid for ", absl::StrJoin(old_hosts, ", "),
+                      ". If clients still use that, add it to --node and run the command again");
+}
+
 absl::StatusOr<std::vector<CreatedCertificate>> FillCertificateDirectory(
     const CertificateOrder& order, const HostsByNode& nodes) {
   const std::string folder = order.directory + (order.directory.ends_with('/') ? "" : "/");
@@ -122,8 +149,14 @@ absl::StatusOr<std::vector<CreatedCertificate>> FillCertificateDirectory(
   // By path without the extension, which puts the CA first.
   std::map<std::string, CertificateAuthority::Issued> issued;
   if (!HasCertificateOrKey(folder + "ca")) issued[folder + "ca"] = authority.Export();
+  std::map<std::string, std::string> warnings;
   for (const auto& [id, hosts] : nodes) {
-    issued[absl::StrCat(folder, "node-", id)] = authority.IssueForNode(id, hosts, order.days);
+    const std::string stem = absl::StrCat(folder, "node-", id);
+    const std::set<std::string> old_hosts = HostsOfFirstCertificate(PemFile::Read(stem + ".pem"));
+    issued[stem] = authority.IssueForNode(
+        id, hosts.empty() ? std::vector<std::string>(old_hosts.begin(), old_hosts.end()) : hosts,
+        order.days);
+    if (order.replaces) warnings[stem] = RenewalWarning(old_hosts, hosts, issued[stem]);
   }
   for (const std::string& name : order.clients) {
     issued[absl::StrCat(folder, "client-", name)] = authority.IssueForClient(name, order.days);
@@ -135,8 +168,10 @@ absl::StatusOr<std::vector<CreatedCertificate>> FillCertificateDirectory(
   }
   std::vector<CreatedCertificate> created;
   for (const auto& [stem, pair] : issued) {
-    created.push_back(
-        {.cert_path = stem + ".pem", .key_path = stem + ".key", .expiry = pair.expiry});
+    created.push_back({.cert_path = stem + ".pem",
+                       .key_path = stem + ".key",
+                       .expiry = pair.expiry,
+                       .warning = warnings[stem]});
     RETURN_IF_ERROR(WritePemFile(created.back().key_path, 0600, pair.key_pem));
     RETURN_IF_ERROR(WritePemFile(created.back().cert_path, 0644, pair.cert_pem));
   }

@@ -21,14 +21,15 @@ struct CertificateOrder {
   std::string cluster;             // "": that of the existing CA, or "holdfast"
   std::vector<std::string> nodes;  // ID[=HOST,...], or lists as for --initial-cluster
   std::vector<std::string> clients;
-  int days = 825;  // the longest that Apple's systems accept
-  bool replaces = false;
+  int days = 825;         // the longest that Apple's systems accept
+  bool replaces = false;  // a node without hosts then keeps those of its old certificate
 };
 
 struct CreatedCertificate {
   std::string cert_path;
   std::string key_path;
   absl::Time expiry;
+  std::string warning;  // about hosts for which a renewed certificate is not valid; or empty
 };
 
 // Creates the CA unless it exists, and never replaces it. Keys have mode 0600, but a replaced file

@@ -152,9 +152,10 @@ std::vector<std::string> NodeTls::ExpiryWarnings() const {
       if (term.warn_from <= now) expiry = std::min(expiry, term.expiry);
     }
     if (expiry == absl::InfiniteFuture()) continue;
-    warnings.push_back(absl::StrCat("the certificate in '", path,
-                                    expiry > now ? "' expires on " : "' expired on ",
-                                    CertificateTimeText(expiry)));
+    warnings.push_back(absl::StrCat(
+        "the certificate in '", path, expiry > now ? "' expires on " : "' expired on ",
+        CertificateTimeText(expiry), expiry > now ? "" : ", so new connections that use it fail",
+        ": ", kRenewalAdvice));
   }
   return warnings;
 }

@@ -1,5 +1,6 @@
 #include "server/net/tls/pem.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -52,6 +53,15 @@ std::string NameOfAsn1(const ASN1_STRING* name) {
   const std::string text(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
   OPENSSL_free(data);
   return text.find('\0') == std::string::npos ? text : "";
+}
+
+// "" unless it has the size of IPv4 or IPv6.
+std::string TextOfIpAddress(const ASN1_STRING* bytes) {
+  const int size = ASN1_STRING_length(bytes);
+  char text[INET6_ADDRSTRLEN] = "";
+  if (size == 4 || size == 16)
+    inet_ntop(size == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(bytes), text, sizeof(text));
+  return text;
 }
 
 }  // namespace
@@ -156,16 +166,15 @@ std::string CertificateTimeText(absl::Time time) {
   return absl::FormatTime("%Y-%m-%d %H:%M UTC", time, absl::UTCTimeZone());
 }
 
-absl::Status CheckValidNow(const X509* certificate, const std::string& name) {
+absl::Status CheckValidNow(const X509* certificate, const std::string& what) {
   if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0) {
-    return absl::FailedPreconditionError(absl::StrCat("the certificate in ", name, " expired on ",
-                                                      CertificateTimeText(ExpiryOf(certificate))));
+    return absl::FailedPreconditionError(absl::StrCat(
+        what, " expired on ", CertificateTimeText(ExpiryOf(certificate)), ": ", kRenewalAdvice));
   }
   const ASN1_TIME* const begin = X509_get0_notBefore(certificate);
   if (X509_cmp_current_time(begin) < 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the certificate in ", name, " is not valid before ",
-                   CertificateTimeText(TimeOfAsn1(begin)), ": check the clock"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      what, " is not valid before ", CertificateTimeText(TimeOfAsn1(begin)), ": check the clock"));
 }
 
 std::string SubjectField(const X509* certificate, int nid) {
@@ -185,6 +194,20 @@ std::vector<std::string> AlternativeNames(const X509* certificate, int type) {
   }
   GENERAL_NAMES_free(all);
   return names;
+}
+
+std::set<std::string> CertificateHosts(const X509* certificate) {
+  auto* const all = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::set<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {
+    const GENERAL_NAME* const entry = sk_GENERAL_NAME_value(all, i);
+    if (entry->type == GEN_DNS) hosts.insert(NameOfAsn1(entry->d.ia5));
+    if (entry->type == GEN_IPADD) hosts.insert(TextOfIpAddress(entry->d.ip));
+  }
+  GENERAL_NAMES_free(all);
+  hosts.erase("");
+  return hosts;
 }
 
 }  // namespace holdfast

@@ -8,6 +8,7 @@
 #include <openssl/types.h>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,13 +58,17 @@ absl::Time ExpiryOf(const X509* certificate);
 CertificateTerm CertificateTermOf(const X509* certificate);
 // For example "2027-01-15 08:00 UTC".
 std::string CertificateTimeText(absl::Time time);
-// Errors: FAILED_PRECONDITION, with `name` and the date, if it has expired or is not valid yet.
-absl::Status CheckValidNow(const X509* certificate, const std::string& name);
+inline constexpr char kRenewalAdvice[] = "see \"Renew certificates\" in docs/tls.md";
+// Errors: FAILED_PRECONDITION, with the date and what to do, if it has expired or is not valid yet.
+// `what` begins the message, as in "the certificate in FILE".
+absl::Status CheckValidNow(const X509* certificate, const std::string& what);
 
 // The subject's field `nid`, such as NID_commonName. "": none.
 std::string SubjectField(const X509* certificate, int nid);
 // At most 21 alternative names of `type`: GEN_URI, GEN_DNS or GEN_EMAIL.
 std::vector<std::string> AlternativeNames(const X509* certificate, int type);
+// All DNS names and IP addresses among the alternative names.
+std::set<std::string> CertificateHosts(const X509* certificate);
 
 }  // namespace holdfast
 

@@ -155,7 +155,11 @@ class OpenSslSession final : public TlsSession {
   }
 
   std::string TakeError() {
+    // OpenSSL's own text for this alert does not say whose certificate it is.
+    const bool is_own_expired =
+        ERR_GET_REASON(ERR_peek_error()) == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED;
     const std::string reason = TakeOpenSslError();
+    if (is_own_expired) return "the other side reports that this node's certificate has expired";
     const auto verdict = SSL_get_verify_result(ssl_.get());
     return verdict == X509_V_OK ? reason : reason + ": " + X509_verify_cert_error_string(verdict);
   }

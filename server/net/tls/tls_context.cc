@@ -71,7 +71,7 @@ absl::Status UseCertificateAndKey(const TlsContext::Source& source, TlsContext* 
                                                    " does not belong to the first certificate in ",
                                                    source.cert.name));
   }
-  RETURN_IF_ERROR(CheckValidNow(leaf, source.cert.name));
+  RETURN_IF_ERROR(CheckValidNow(leaf, "the certificate in " + source.cert.name));
   SSL_CTX* const ssl = context->ssl.get();
   bool is_usable =
       SSL_CTX_use_certificate(ssl, leaf) == 1 && SSL_CTX_use_PrivateKey(ssl, key.get()) == 1;

@@ -1,10 +1,27 @@
 #include "server/net/tls/watched_certificate.h"
 
+#include <openssl/ssl.h>
+
+#include <set>
+#include <string>
+
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/logging.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 
 namespace holdfast {
+namespace {
+
+std::string LostHostsText(const TlsContext& previous, const TlsContext& next) {
+  std::set<std::string> lost = CertificateHosts(SSL_CTX_get0_certificate(previous.ssl.get()));
+  for (const std::string& host : CertificateHosts(SSL_CTX_get0_certificate(next.ssl.get())))
+    lost.erase(host);
+  return Printable(absl::StrJoin(lost, ", "));
+}
+
+}  // namespace
 
 void WatchedCertificate::Poll() {
   const Contents before = std::exchange(polled_, Read());
@@ -59,11 +76,14 @@ absl::Status WatchedCertificate::Replace(const TlsContext::Source& source) {
     absl::MutexLock lock(&mutex_);
     context_ = next;
   }
-  if (++generation_ > 1) {
-    LogEvent(Severity::kInfo, "tls_reloaded",
-             "reloaded the certificate, which expires on " + CertificateTimeText(next->Expiry()),
-             {{"file", files_.cert}});
-  }
+  if (++generation_ == 1) return absl::OkStatus();
+  // Open connections would hide this, too.
+  const std::string lost = LostHostsText(*previous, *next);
+  LogEvent(lost.empty() ? Severity::kInfo : Severity::kWarning, "tls_reloaded",
+           absl::StrCat("reloaded the certificate, which expires on ",
+                        CertificateTimeText(next->Expiry()),
+                        lost.empty() ? "" : ", and is no longer valid for ", lost),
+           {{"file", files_.cert}});
   return absl::OkStatus();
 }
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from tests.api.http.http_node import HOLDFAST
 from tests.api.tls.tls_node import InFolder, TlsNode, holdfast, run, trusting
+from tests.harness import process
 
 MEMBER = "--initial-cluster 1=127.0.0.1:1,2=127.0.0.1:2"
 
@@ -43,6 +44,23 @@ class CreateTest(InFolder):
         self.assertEqual(key.stat().st_mode & 0o777, 0o640)
         os.remove("certs/ca.key")
         self.assertIn("ca.key", holdfast("cert create --replace", 1))
+
+    def test_renewal_keeps_the_names_unless_it_lists_others(self) -> None:
+        def renew(node: str) -> str:
+            return process.run(HOLDFAST, "cert", "create", "--replace", "--node", node).stderr
+
+        def names() -> str:
+            return openssl("x509 -in certs/node-4.pem -noout -ext subjectAltName")
+
+        many = ",".join(f"q{number}.example" for number in range(30))
+        holdfast(f"cert create --node 4=10.0.0.4,fd00::4,*.example,{many}")
+        before = names()
+        self.assertEqual(renew("3,4"), "")
+        self.assertEqual(names(), before)
+        self.assertIn("node-4.pem is no longer valid for 10.0.0.4. ",
+                      renew(f"4=FD00:0::4,*.example,{many}"))
+        self.assertNotIn("10.0.0.4", names())
+        self.assertIn("valid only for localhost", renew("5"))
 
     def test_wrong_arguments_are_named(self) -> None:
         for flags, expected in {

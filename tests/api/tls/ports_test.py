@@ -25,6 +25,7 @@ from tests.api.tls.tls_node import (
     run,
     trusting,
 )
+from tests.harness.clock import SteppedClock
 from tests.harness.wait import PATIENCE_S, wait_until
 
 
@@ -196,6 +197,55 @@ class CertificateTest(InFolder):
                 wait_until(lambda: node.events("tls_expiring"))
             else:
                 wait_until(lambda: "expires on" not in node.text("cluster status"))
+
+    def test_both_sides_name_an_expired_node_certificate(self) -> None:
+        date = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(reissue("node-1", 240, -1)))
+        clock = SteppedClock(".")
+        clock.set(-12 * 3600)
+        node = TlsNode(self, env=clock.env)
+        node.ports()
+        clock.set(0)
+        for command in ("queue list", "health", "work mail --give-up 3s -- true"):
+            printed = node.cli("--timeout", "3s", *command.split(), codes=[4]).stderr
+            self.assertIn(f"the certificate of {node.address} expired on {date}: see", printed)
+            self.assertNotRegex(printed, "Is a node running|Handshake failed")
+        wait_until(lambda: f"expired on {date}, so new" in str(node.events("tls_expiring")))
+        # Unlike gRPC, this client sends an alert, as other nodes do.
+        self.assertRaises(ssl.SSLCertVerificationError, node.secure, "grpc")
+        (refusal,) = wait_until(lambda: node.events("tls_refused"))
+        self.assertIn("this node's certificate has expired", refusal["message"])
+        self.assertIn(f"expired on {date}: see", holdfast("serve --check --tls-dir certs", 2))
+        holdfast("cert create --node 1 --replace")
+        wait_until(lambda: node.events("tls_reloaded"))
+        node.text("enqueue mail hello")
+
+    def test_command_line_names_its_own_unusable_certificates(self) -> None:
+        holdfast("cert create --dir other --client app")
+        shutil.copy("certs/ca.pem", "valid.pem")
+        reissue("client-app", 240, -1)
+        reissue("ca", 240, -1)
+        os.rename("certs/ca.pem", "expired.pem")
+        os.rename("valid.pem", "certs/ca.pem")
+        node = TlsNode(self).wait_ready()
+        client = "--ca certs/ca.pem --cert {0}/client-app.pem --key {0}/client-app.key".format
+        for flags, expected in {
+            client("certs"): "the certificate in --cert expired on",
+            client("other"): "the node rejected the TLS handshake: tlsv1 alert unknown ca",
+            "--ca expired.pem": "the CA certificate in --ca expired on",
+            "--ca other/ca.pem": "could not be verified: check that --ca",
+        }.items():
+            printed = holdfast(f"queue list --timeout 3s --endpoint {node.address} {flags}", 4)
+            self.assertIn(expected, printed)
+            self.assertEqual(len(printed.splitlines()), 2, printed)
+
+    def test_reload_warns_of_a_dropped_name(self) -> None:
+        holdfast("cert create --node 1=q1.example,10.0.0.1 --replace")
+        node = TlsNode(self).wait_ready()
+        holdfast("cert create --node 1=q1.example --replace")
+        (event,) = wait_until(lambda: node.events("tls_reloaded"))
+        self.assertRegex(event["message"], r"no longer valid for 10\.0\.0\.1$")
+        self.assertIn("not valid for this address",
+                      node.text("queue list --timeout 3s --server-name 10.0.0.1", 4))
 
     def await_warning(self, node: TlsNode, text: str) -> None:
         wait_until(lambda: text in node.text("cluster status"))
