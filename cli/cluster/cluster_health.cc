@@ -29,8 +29,10 @@ std::string NodesAre(const std::vector<uint64_t>& nodes) {
 }
 
 constexpr char kStepsAfterLostNodes[] =
-    ". Start the missing nodes. If that is impossible, see holdfast cluster recover --help. A "
-    "recovery can lose or repeat jobs";
+    ". Start the missing nodes. If they have new addresses, follow \"Change all addresses at "
+    "once\" "
+    "in docs/operations.md, which loses nothing. If they are lost, see holdfast cluster recover "
+    "--help. A recovery can lose or repeat jobs";
 
 // What is wrong with the shards of a cluster that has all its members. Empty: nothing.
 std::string WeakShardsText(const v1::ClusterView& view) {

@@ -6,8 +6,10 @@ namespace holdfast {
 namespace {
 
 constexpr char kNextSteps[] =
-    ". Start the missing nodes. If that is impossible, see holdfast cluster recover --help. A "
-    "recovery can lose or repeat jobs";
+    ". Start the missing nodes. If they have new addresses, follow \"Change all addresses at "
+    "once\" "
+    "in docs/operations.md, which loses nothing. If they are lost, see holdfast cluster recover "
+    "--help. A recovery can lose or repeat jobs";
 
 // Three voters, two shards, all well.
 v1::ClusterView View() {

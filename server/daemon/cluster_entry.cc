@@ -72,7 +72,7 @@ absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, Served
   const BootstrapService service(identity, /*nodes=*/{});
   std::unique_ptr<EarlyServer> server;
   if (config.rejoin) {
-    ASSIGN_OR_RETURN(server, EarlyServer::Start(ListenAddress(config, identity), &service,
+    ASSIGN_OR_RETURN(server, EarlyServer::Start(data->addresses.grpc, &service,
                                                 "this node is waiting to join its cluster",
                                                 data->process.tls->acceptor(kGrpcTls)));
   }
@@ -99,7 +99,7 @@ std::string ReplicasWish(const ServeConfig& config) {
 
 BootstrapOptions FounderOptions(const ServeConfig& config, StopReasons* reasons,
                                 const ServedData& data) {
-  return {.listen = ListenAddress(config, data.dir->identity()),
+  return {.listen = data.addresses.grpc,
           .nodes = config.initial_cluster,
           .names = data.process.names.get(),
           .shards = config.shards,

@@ -26,7 +26,8 @@
 
 namespace holdfast {
 
-// Where this node listens: at --listen, at its address as a founder, or at the default.
+// Where the settings say that this node listens: at --listen, at its address as a founder, or at
+// the default. Ports open at ServedData::addresses, which follow from it.
 std::string ListenAddress(const ServeConfig& config, const Identity& identity);
 
 // Records that a founder has met its cluster. With --rejoin, it then founds no other one, even if

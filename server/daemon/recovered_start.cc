@@ -171,8 +171,9 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
   }
 
   const auto port = std::make_shared<RecoveredStartPort>(identity);
-  ASSIGN_OR_RETURN(port->server, EarlyServer::Start(listen, &port->reporter, kRecoveredStartState,
-                                                    data->process.tls->acceptor(kGrpcTls)));
+  ASSIGN_OR_RETURN(port->server,
+                   EarlyServer::Start(data->addresses.grpc, &port->reporter, kRecoveredStartState,
+                                      data->process.tls->acceptor(kGrpcTls)));
   Identity former = identity;
   former.cluster.cluster_id = former_id;
   RETURN_IF_ERROR(LookForRivals(former, *members, *data, reasons));

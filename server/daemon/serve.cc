@@ -41,6 +41,7 @@
 #include "server/daemon/disk_watch.h"
 #include "server/daemon/exhaustion.h"
 #include "server/daemon/fence_mark.h"
+#include "server/daemon/listed_addresses.h"
 #include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_ailments.h"
 #include "server/daemon/serve_damage.h"
@@ -244,8 +245,13 @@ void WatchDisk(ServedMember* member) {
   });
 }
 
-std::vector<std::string> NodeWarnings(const ServedPorts& ports) {
+std::vector<std::string> NodeWarnings(const std::vector<InitialNode>& edited,
+                                      const ServedPorts& ports) {
   std::vector<std::string> warnings = SecurityWarnings(ports);
+  if (!ports.data.addresses.warning.empty()) warnings.push_back(ports.data.addresses.warning);
+  if (std::string text = ListedAddressesText(edited, *ports.member.membership->Get());
+      !text.empty())
+    warnings.push_back(text);
   if (std::string rebuilt = RebuildWarning(*ports.data.dir); !rebuilt.empty())
     warnings.push_back(rebuilt);
   if (std::string lent = ports.data.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
@@ -277,7 +283,10 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedPort
           .disk_reserve_bytes = [member] { return member->disk_watch->FullBelowBytes(); },
           .prepare =
               [dir = member->data.dir.get()](FeatureLevel level) { return dir->RaiseLevel(level); },
-          .warnings = [ports] { return NodeWarnings(*ports); },
+          .warnings =
+              [ports, edited = EditedEntries(config.initial_cluster, identity)] {
+                return NodeWarnings(edited, *ports);
+              },
           .slow_sync_ms = [member] { return member->data.log->RecentSlowSyncMillis(); },
           .log_hangs = [member] { return member->data.log->Hangs(); },
           .zone = config.zone,
@@ -482,8 +491,9 @@ void MakeNodeEngine(const ServeConfig& config, StopReasons* reasons, ServedMembe
 // Also starts the work that needs the address of a port.
 absl::Status OpenNodePorts(const ServeConfig& config, StopReasons* reasons, ServedPorts* ports) {
   // Before gRPC's port, so that a client that has waited for that one finds both open.
-  const absl::StatusOr<int> beanstalk_fd =
-      config.listen_beanstalk.empty() ? absl::StatusOr<int>() : ListenOn(config.listen_beanstalk);
+  const absl::StatusOr<int> beanstalk_fd = config.listen_beanstalk.empty()
+                                               ? absl::StatusOr<int>()
+                                               : ListenOn(ports->data.addresses.beanstalk);
   ASSIGN_OR_RETURN(const std::string address, OpenGrpcPort(config, ports));
   KeepMembers(reasons, ports);
   ports->member.cluster->Start(address);

@@ -100,7 +100,7 @@ absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& 
                         " and start the node again"));
   const BootstrapService service(dir.identity(), /*nodes=*/{});
   ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
-                   EarlyServer::Start(ListenAddress(config, dir.identity()), &service, state,
+                   EarlyServer::Start(data->addresses.grpc, &service, state,
                                       data->process.tls->acceptor(kGrpcTls)));
   if (!obstacle.empty()) {
     ReportWaitWithDamage(outlook);

@@ -19,6 +19,8 @@
 #include "server/config/address.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/fence_mark.h"
+#include "server/daemon/listed_addresses.h"
+#include "server/daemon/port_addresses.h"
 #include "server/daemon/recovered_start.h"
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_damage.h"
@@ -146,11 +148,13 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
   // Without its certificates, the node would wait for the others forever.
-  if (absl::Status guarded = CheckSafeguards(config, *data->dir); !guarded.ok()) {
+  absl::Status usable = CheckSafeguards(config, *data->dir);
+  if (usable.ok() && is_expected) usable = MarkAsJoining(config);
+  if (usable.ok()) usable = ChoosePortAddresses(config, reasons, data);
+  if (!usable.ok()) {
     PostponeRecoveries(*data->dir);
-    return guarded;
+    return usable;
   }
-  if (is_expected) RETURN_IF_ERROR(MarkAsJoining(config));
   if (!data->dir->identity().has_cluster()) {
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, data));
   }
@@ -171,7 +175,7 @@ absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons
   if (!rebuild.has_value()) {
     ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, data));
     if (!CheckIsAmong(members, *data->dir).ok()) return members;
-    RETURN_IF_ERROR(SettleRecoveries(config, reasons, *data));
+    RETURN_IF_ERROR(SettleRecoveries(reasons, *data));
     ASSIGN_OR_RETURN(const bool is_aside, HandleDamage(config, members, reasons, data));
     if (!is_aside) return members;
     data->dir.reset();
@@ -208,6 +212,10 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
   RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir, *data->process.tls));
   *membership = std::make_unique<Membership>(members);
   RETURN_IF_ERROR(CheckSyncSuits(config, members));
+  if (const std::string text = ListedAddressesText(config.initial_cluster, members); !text.empty())
+    spdlog::warn("{}", text);
+  // Again, because a node that has just joined may have learned its address.
+  RETURN_IF_ERROR(ChoosePortAddresses(config, reasons, data));
   RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, data));
   return AdoptSafeguards(config, *(*membership)->Get(), data);
 }

@@ -148,8 +148,8 @@ std::vector<HttpRoute> RoutesOf(ServedPorts* ports,
 }
 
 // Several nodes may run on one machine without --listen-http.
-absl::StatusOr<int> ListenForHttp(const ServeConfig& config) {
-  absl::StatusOr<int> fd = ListenOn(config.listen_http);
+absl::StatusOr<int> ListenForHttp(const ServeConfig& config, const std::string& address) {
+  absl::StatusOr<int> fd = ListenOn(address);
   if (fd.ok()) return fd;
   const std::string why =
       absl::StrCat(fd.status().message(), ": --listen-http takes another address, or none");
@@ -264,7 +264,7 @@ void StartMetrics(const ServeConfig& config, const PortCallbacks& ports, ServedS
 
 absl::Status OpenHttpPort(const ServeConfig& config, ServedPorts* ports) {
   if (config.listen_http.empty()) return absl::OkStatus();
-  const absl::StatusOr<int> fd = ListenForHttp(config);
+  const absl::StatusOr<int> fd = ListenForHttp(config, ports->data.addresses.http);
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
   const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));

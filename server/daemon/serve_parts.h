@@ -78,6 +78,16 @@ struct ServedProcess {
   std::unique_ptr<AddressBook> names;  // of the other nodes
 };
 
+// Where the ports listen (port_addresses.h). Empty: the port is closed.
+struct PortAddresses {
+  std::string grpc;
+  std::string http;
+  std::string beanstalk;
+  std::string sqs;
+  std::string warning;  // why the other members cannot reach them; or empty
+  bool operator==(const PortAddresses&) const = default;
+};
+
 // Lives while the data directory is locked.
 struct ServedData {
   explicit ServedData(ServedProcess* earlier) : process(*earlier) {}
@@ -85,6 +95,7 @@ struct ServedData {
   ServedProcess& process;
 
   std::unique_ptr<DataDir> dir;
+  PortAddresses addresses;
   std::string damage;  // that a lone node found before this start
   std::unique_ptr<SecurityKeeper> security;
   std::vector<std::string> logged_open_doors;  // on the reporter's thread

@@ -127,7 +127,7 @@ absl::Status StartServices(const ServeConfig& config, const PortCallbacks& ports
 absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedPorts* ports) {
   const Identity& identity = ports->data.dir->identity();
   GrpcServerOptions grpc;
-  grpc.listen = ListenAddress(config, identity);
+  grpc.listen = ports->data.addresses.grpc;
   grpc.advertise = AddressToAdvertise(config, ports->member);
   if (!grpc.advertise.empty()) WarnWhenMoved(grpc.advertise, &ports->member);
   grpc.services = {ports->member.cluster->service(),    ports->member.bootstrap.get(),

@@ -22,7 +22,6 @@
 #include "server/cluster/recovery/recovery_check.h"
 #include "server/cluster/recovery/recovery_survey.h"
 #include "server/cluster/recovery/recovery_verdict.h"
-#include "server/daemon/cluster_entry.h"
 #include "server/daemon/serve_notify.h"
 #include "server/daemon/stopped_node.h"
 
@@ -233,8 +232,7 @@ void RecoverySettler::ReportWait(Severity severity, const std::string& why) {
 
 }  // namespace
 
-absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
-                              const ServedData& data) {
+absl::Status SettleRecoveries(StopReasons* reasons, const ServedData& data) {
   ASSIGN_OR_RETURN(const PreparedRecoveries prepared, ReadPrepared(*data.dir));
   if (prepared.empty()) return absl::OkStatus();
   absl::StatusOr<StoppedNode> stopped = StoppedNode::Open(data.dir.get());
@@ -251,7 +249,7 @@ absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
   const std::string state = "the node checks whether it may recover a shard: see its log";
   const WaitingReporter reporter(stopped->identity(), settler.OwnReplicas(), state);
   ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
-                   EarlyServer::Start(ListenAddress(config, stopped->identity()), &reporter, state,
+                   EarlyServer::Start(data.addresses.grpc, &reporter, state,
                                       data.process.tls->acceptor(kGrpcTls)));
   do {
     ASSIGN_OR_RETURN(const bool may_serve, settler.Round());

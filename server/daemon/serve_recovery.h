@@ -16,7 +16,6 @@
 
 #include "absl/status/status.h"
 #include "server/cluster/data_dir/data_dir.h"
-#include "server/config/serve_config.h"
 #include "server/daemon/serve_parts.h"
 #include "server/daemon/serve_signals.h"
 
@@ -24,8 +23,7 @@ namespace holdfast {
 
 // Returns at once if nothing was prepared. Errors: CANCELLED; UNAVAILABLE if it cannot listen;
 // those of the stores. REQUIRES: this start has opened the data directory, but not its stores.
-absl::Status SettleRecoveries(const ServeConfig& config, StopReasons* reasons,
-                              const ServedData& data);
+absl::Status SettleRecoveries(StopReasons* reasons, const ServedData& data);
 
 // For a start that has opened the data directory, but ends before SettleRecoveries. Otherwise, the
 // next start would assume that this one had served, and discard the recoveries.

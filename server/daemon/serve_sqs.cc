@@ -71,7 +71,7 @@ bool HasSqsLevel(const Membership& membership) { return membership.Get()->level 
 
 absl::Status OpenSqsPort(const ServeConfig& config, ServedPorts* ports) {
   if (!config.serves_sqs()) return absl::OkStatus();
-  const absl::StatusOr<int> fd = ListenOn(config.listen_sqs);
+  const absl::StatusOr<int> fd = ListenOn(ports->data.addresses.sqs);
   if (!fd.ok()) {
     return {fd.status().code(),
             absl::StrCat(fd.status().message(), ": --listen-sqs takes another address, or none")};

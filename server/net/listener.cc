@@ -180,6 +180,17 @@ absl::StatusOr<std::vector<int>> ListenOnAll(const std::string& address) {
   return fds;
 }
 
+absl::StatusOr<std::vector<std::string>> ResolveListenAddress(const std::string& address) {
+  ASSIGN_OR_RETURN(const AddressList found, Resolve(address));
+  std::vector<std::string> texts;
+  for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
+    sockaddr_storage at = {};
+    std::memcpy(&at, one->ai_addr, one->ai_addrlen);
+    texts.push_back(TextOf(at));
+  }
+  return texts;
+}
+
 std::string AddressOf(int fd) {
   sockaddr_storage at = {};
   socklen_t size = sizeof(at);

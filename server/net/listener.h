@@ -32,6 +32,8 @@ absl::StatusOr<int> ListenOn(const std::string& address);
 // one of IPv6, and 0.0.0.0 or [::] takes connections of both. At least one socket; addresses that
 // cannot be listened on are left out. HOST:PORT only.
 absl::StatusOr<std::vector<int>> ListenOnAll(const std::string& address);
+// The addresses that HOST:PORT stands for, as numbers; at least one. Errors: those of ListenOn.
+absl::StatusOr<std::vector<std::string>> ResolveListenAddress(const std::string& address);
 // Where a socket listens, in the form above.
 std::string AddressOf(int fd);
 // The other end of a connected socket, in the same form. "": it has gone.

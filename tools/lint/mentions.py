@@ -24,7 +24,7 @@ _FOREIGN = {
     # Other programs and libraries.
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
     "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved", "real_asyncio",
-    "keep-directory-symlink", "no-overwrite-dir",
+    "keep-directory-symlink", "no-overwrite-dir", "dport",
     "strip-components", "cflags", "libs", "locked", "client/java/target", "Client::new",
     "client_max_body_size", "s3-no-check-bucket", "min-age", "ScaledObject",
     "TriggerAuthentication", "endpoint-url", "message-body", "Consumer.create", "SqsClient.builder",
