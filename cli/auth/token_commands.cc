@@ -274,6 +274,7 @@ absl::Status RunTokenWhoami(const TokenArguments& /*arguments*/, Client* client,
 using TokenCommand = absl::Status (*)(const TokenArguments&, Client*, CliContext*);
 
 void RunTokenCommand(TokenCommand command, const TokenArguments& arguments, CliContext* context) {
+  if (!arguments.data_dir.empty()) context->IgnoreTokenFile();
   Client::Options options = context->client().options();
   if (context->exit_code() != kExitOk) return;
   auth::DiskProof proof;

@@ -42,6 +42,8 @@ class CliContext {
   // Only logs warnings, for a command that must not stop halfway. REQUIRES: no call of client()
   // yet.
   void NeverRejectWarnings();
+  // For a command that needs no token, whose file may be lost. REQUIRES: no call of client() yet.
+  void IgnoreTokenFile() { credentials_.IgnoreTokenFile(); }
   // For a command that finds the warnings with `codes` itself: client() ignores them, and the
   // result treats them as the user has asked. REQUIRES: no call of client() yet.
   std::unique_ptr<ClientWarnings> TakeOverWarnings(const std::string& codes);

@@ -21,6 +21,8 @@ class CredentialFlags {
   void AddTo(CLI::App* app);
   // Reads the files. Errors name the flag and the file, but never a secret.
   absl::StatusOr<ClientCredentials> Load() const;
+  // Makes Load skip the token file, for a command that identifies itself in another way.
+  void IgnoreTokenFile() { token_file_.clear(); }
 
  private:
   bool tls_ = false;
