@@ -73,7 +73,9 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//deploy/package:files",
+        "//docs:operations.md",
         "//docs:production.md",
+        "//docs:security.md",
         "//server:holdfast",
     ],
     main = "production_test.py",

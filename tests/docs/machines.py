@@ -1,8 +1,8 @@
 """Empty machines on a private network. Each has its own network namespace, /etc, /var and /run.
 
-Three programs have stand-ins. `apt` puts the package's files in place and runs its postinst.
+Four programs have stand-ins. `apt` puts the package's files in place and runs its postinst.
 `systemctl` runs the commands of its units as their user, but applies none of their restrictions.
-`scp` copies between the home folders.
+`scp` copies between the home folders. `sudo` only runs its command.
 """
 
 import configparser
@@ -13,6 +13,7 @@ import re
 import shlex
 import shutil
 import sys
+import zlib
 from collections.abc import Container
 
 from tests.harness.process import Process, run
@@ -22,12 +23,11 @@ _PATH = "PATH=/run/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def enter_private_network() -> None:
-    """Restarts this program in a network namespace that has only a bridge."""
+    """Restarts this program in a network namespace that has no interfaces."""
     if "IN_OWN_NAMESPACES" not in os.environ:
         os.environ.update(IN_OWN_NAMESPACES="1", PATH=os.environ["PATH"] + ":/usr/sbin")
         os.execvp("unshare", ["unshare", "-rn" if os.getuid() else "-n", sys.executable,
                               *sys.orig_argv[1:]])
-    run("ip", "link", "add", "name", "lan", "up", "type", "bridge")
 
 
 def _service_uid() -> int:
@@ -43,7 +43,10 @@ def _unit(name: str) -> configparser.ConfigParser:
 
 
 class Machine(contextlib.ExitStack):
-    """The machine 10.0.0.`number`, with its files in a folder of that name in `folder`."""
+    """The machine 10.0.0.`number`, with its files in a folder of that name in `folder`.
+
+    The machines of one `folder` share a network.
+    """
 
     def __init__(self, holdfast: str, folder: pathlib.Path, number: int) -> None:
         super().__init__()
@@ -54,6 +57,13 @@ class Machine(contextlib.ExitStack):
         for name in ("etc", "run/bin", "var/backups", "var/home", "var/lib"):
             (self.root / name).mkdir(parents=True)
         (self.root / "run/holdfast.bin").touch()
+        (self.root / "run/bin/sudo").write_text('#!/bin/sh\nexec "$@"\n')
+        (self.root / "run/bin/sudo").chmod(0o755)
+        # The usual link leads through /etc.
+        (self.root / "run/bin/iptables").symlink_to(os.path.realpath("/usr/sbin/iptables"))
+        (self.root / "etc/nsswitch.conf").write_text("hosts: files dns\n")
+        # Without a search domain, gRPC would wait for the name server that this network lacks.
+        (self.root / "etc/resolv.conf").write_text("search example.test\n")
         (self.root / "etc/passwd").write_text(f"holdfast:x:{self._uid}:{self._uid}::/:/bin/false\n")
         (self.root / "etc/group").write_text(f"holdfast:x:{self._uid}:\n")
         self._holder = self.enter_context(Process([
@@ -61,7 +71,10 @@ class Machine(contextlib.ExitStack):
             for name in run etc var; do mount -n -c --rbind $name /$name; done
             touch /run/booted; exec sleep infinity""", holdfast], cwd=self.root))
         self._holder.wait_until((self.root / "run/booted").exists)
-        run("ip", "link", "add", "name", f"port{number}", "up", "master", "lan", "type", "veth",
+        lan = f"lan{zlib.crc32(bytes(folder)):x}"
+        if lan not in run("ip", "link").stdout:
+            run("ip", "link", "add", "name", lan, "up", "type", "bridge")
+        run("ip", "link", "add", "name", f"{lan}-{number}", "up", "master", lan, "type", "veth",
             "peer", "name", "eth0", "netns", self._holder.pid)
         self.shell(f"ip address add {self.root.name}/24 dev eth0; ip link set eth0 up; "
                    "ip link set lo up")
@@ -80,13 +93,16 @@ class Machine(contextlib.ExitStack):
                 if name.endswith(".timer"):
                     assert _unit(name)["Timer"]["OnActiveSec"] == "1s"
                 self._start(name.removesuffix(".timer"))
+            case ["sudo", "systemctl", "restart", name]:
+                self.services[name].stop()
+                self.services[name].start()
             case ["scp", "-rp", source, target] if target.endswith(":"):
                 run("cp", "-rp", self.root / "var/home" / source,
                     self.root.with_name(target[:-1]) / "var/home")
             case [".", _]:
                 self._sourced.append(command)
             case _:
-                return self.shell(command.removeprefix("sudo "))
+                return self.shell(command)
         return ""
 
     def shell(self, script: str, codes: Container[int] = (0,)) -> str:

@@ -1,8 +1,11 @@
 """Follows docs/production.md on three machines, and then breaks what its last command checks.
 
+It also follows the page with host names, and runs the steps that other pages give for this cluster.
+
     production_test.py HOLDFAST
 """
 
+import functools
 import json
 import os
 import pathlib
@@ -13,13 +16,14 @@ import unittest
 from tests.docs.machines import Machine, enter_private_network
 from tests.docs.reader import sections
 from tests.harness import overlap
-from tests.harness.process import run, temporary_folder
+from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import wait_until
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 PAGE = pathlib.Path("docs/production.md")
 BLOCKS = [block for blocks in sections(str(PAGE)).values() for block in blocks]
 SETTINGS = "/etc/holdfast/holdfast.conf"
+NAMES = {number: f"q{number}.example.test" for number in (1, 2, 3)}
 
 
 def commands() -> list[tuple[int, str]]:
@@ -62,14 +66,14 @@ class ProductionTest(unittest.TestCase):
                               ["backup.key", "node-2.key"])
 
     def test_page_ends_with_a_check_that_can_fail(self) -> None:
-        for number in (1, 2, 3):
-            self.machines[number] = self.enterContext(Machine(HOLDFAST, self.folder, number))
+        self.boot()
         for number, command in commands():
             if command.endswith(".timer"):
                 self.await_failure("backup: no node knows of one. Enable holdfast-backup.timer")
             printed = self.machines[number].type(command)
         self.assertEqual(printed, BLOCKS[-1][1])
         self.check_access()
+        self.check_regained_access()
 
         # The nodes remember the backup.
         nodes = [machine.services["holdfast"] for machine in self.machines.values()]
@@ -92,6 +96,151 @@ class ProductionTest(unittest.TestCase):
             node.kill()
         self.check_restore_as_root()
 
+    def test_page_works_with_host_names_that_resolve_late_after_a_reboot(self) -> None:
+        self.boot()
+        self.write_hosts()
+        self.follow_page(NAMES)
+        self.assertEqual(self.listeners(1), ["10.0.0.1:7400", "10.0.0.1:7480"])
+
+        # A node used to exit without its name, and systemd gave up after ten seconds.
+        nodes = [machine.services["holdfast"] for machine in self.machines.values()]
+        for node, machine in zip(nodes, self.machines.values(), strict=True):
+            node.kill()
+            (machine.root / "etc/hosts").write_text("")
+            node.start()
+        for node in nodes:
+            self.await_log(node, "Waiting until the name can be resolved")
+        nodes[0].stop()
+        nodes[0].start()
+        self.write_hosts()
+        self.assertEqual(self.machines[1].type(commands()[-1][1]), BLOCKS[-1][1])
+
+    def test_page_works_if_each_machine_maps_its_name_to_loopback(self) -> None:
+        self.boot()
+        self.write_hosts(own="127.0.1.1")
+        self.follow_page(NAMES)
+        self.assertEqual(self.listeners(1), ["*:7400", "*:7480"])
+        self.assertNotIn("loopback", self.machines[1].shell("holdfast cluster status"))
+
+        # Only the stored members now say that this is the node's address.
+        third = self.machines[3]
+        third.shell(f"sed -i 's/^initial-cluster.*/listen = {NAMES[3]}:7400/' {SETTINGS}; "
+                    f"echo 'http-tls-mode = prefer' >>{SETTINGS}")
+        self.restart_node(3)
+        self.assertEqual(self.listeners(3), ["*:7400", "127.0.1.1:7480"])
+
+        for setting in ("tls-mode = prefer", "auth = optional"):
+            third.shell(f"sed -i '/^tls-mode/d; /^{setting.split()[0]}/d' {SETTINGS}; "
+                        f"echo '{setting}' >>{SETTINGS}")
+            self.restart_node(3)
+            self.assertEqual(self.listeners(3), ["127.0.1.1:7400", "127.0.1.1:7480"], setting)
+        self.assertIn(f"warning: node 3: the name {NAMES[3]} leads to the loopback address",
+                      third.shell(f"holdfast cluster status --endpoint {NAMES[3]}:7400 "
+                                  "--ca node-3/ca.pem --token-file node-3/admin.token",
+                                  codes=range(20)))
+
+    def test_open_founder_stays_on_loopback_and_names_the_cause(self) -> None:
+        self.boot()
+        self.write_hosts(own="127.0.1.1")
+        self.machines[1].type(commands()[0][1])
+        node = self.machines[1].spawn("holdfast serve --data-dir /var/lib/open --initial-cluster "
+                                      f"1={NAMES[1]}:7400,2={NAMES[2]}:7400")
+        self.await_log(node, f"{NAMES[1]} leads to the loopback address 127.0.1.1, so other")
+        self.assertEqual(wait_until(lambda: self.listeners(1)), ["127.0.1.1:7400"])
+
+    def test_secured_node_stays_on_loopback_if_no_other_machine_dials_its_name(self) -> None:
+        self.boot()
+        self.write_hosts(own="127.0.1.1")
+        for number, flags in ((1, "--listen {0}:7400"),
+                              (2, "--initial-cluster 1={0}:7400,2={0}:7401"),
+                              (3, "--listen {0}:7400 --initial-cluster 1={0}:443,2=10.0.0.1:443")):
+            machine = self.machines[number]
+            machine.type(commands()[0][1])
+            machine.shell("holdfast cert create --dir /etc/certs")
+            machine.spawn("holdfast serve --data-dir /var/lib/own --tls-dir /etc/certs --auth "
+                          "required --listen-http none --listen-beanstalk none "
+                          + flags.format(NAMES[number]))
+            self.assertEqual(wait_until(functools.partial(self.listeners, number)),
+                             ["127.0.1.1:7400"])
+
+    def test_all_addresses_change_without_the_loss_of_a_job(self) -> None:
+        self.boot()
+        self.follow_page()
+        first = self.machines[1]
+        first.shell("for n in 1 2 3 4 5 6 7 8; do holdfast enqueue q$n x; done")
+        for machine in self.machines.values():
+            machine.services["holdfast"].kill()
+        for number, machine in self.machines.items():
+            machine.shell(f"ip address flush dev eth0; ip address add 10.1.0.{number}/24 dev eth0; "
+                          f"ip route add default dev eth0; sed -i s/10.0.0/10.1.0/g {SETTINGS}")
+            self.restart_node(number)
+        self.await_log(first.services["holdfast"], "initial-cluster differs")
+        at_new_address = "--endpoint 10.1.0.1:7400 --server-name localhost"
+        status = f"holdfast cluster status {at_new_address}"
+        printed = first.shell(status, codes=range(1, 20))
+        self.assertIn("node 2 at 10.0.0.2:7400 instead of 10.1.0.2:7400", printed)
+        heading = "Change all addresses at once"
+        self.assertRegex(printed, f"no majority.*{heading}")
+
+        forward, move, clean_up = (code.splitlines()
+                                   for _, code in sections("docs/operations.md")[heading])
+        for number, machine in self.machines.items():
+            listen = f"listen = 10.1.0.{number}:7400"
+            machine.shell(f"sed -i 's/^initial-cluster.*/{listen}/' {SETTINGS}")
+            for command in forward:
+                machine.type(command)
+        for number, machine in self.machines.items():
+            self.await_success("holdfast cluster status")
+            first.type(move[0].replace("1 10.1.0.1", f"{number} 10.1.0.{number}"))
+            machine.type(move[1])
+        for machine in self.machines.values():
+            machine.type(*clean_up)
+        # Open connections would outlive the forwarding.
+        for number in self.machines:
+            self.restart_node(number)
+        self.assertNotIn("10.0.0.", self.await_success(status))
+        queues = json.loads(first.shell(f"holdfast queue list --format json {at_new_address}"))
+        self.assertEqual([queue["counts"]["ready"] for queue in queues], [1] * 8)
+
+    def boot(self) -> None:
+        for number in (1, 2, 3):
+            self.machines[number] = self.enterContext(Machine(HOLDFAST, self.folder, number))
+
+    def write_hosts(self, own: str = "") -> None:
+        """Gives each machine all names. With `own`, its own name leads there."""
+        for number, machine in self.machines.items():
+            (machine.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
+                f"{own if own and other == number else f'10.0.0.{other}'} {name}\n"
+                for other, name in NAMES.items()))
+
+    def follow_page(self, names: dict[int, str] | None = None) -> None:
+        for number, command in commands():
+            for other, name in (names or {}).items():
+                command = command.replace(f"=10.0.0.{other}:", f"={name}:")
+            printed = self.machines[number].type(command)
+        self.assertEqual(printed, BLOCKS[-1][1])
+
+    def restart_node(self, number: int) -> None:
+        """Returns once its ports are open."""
+        node = self.machines[number].services["holdfast"]
+        ports = self.machines[number].root / "var/lib/holdfast/ports.json"
+        node.kill()
+        ports.unlink(missing_ok=True)
+        node.start()
+        node.wait_until(ports.exists)
+
+    def listeners(self, number: int) -> list[str]:
+        sockets = self.machines[number].shell("ss -Hltn").splitlines()
+        return sorted(line.split()[3] for line in sockets)
+
+    def await_log(self, node: Process, text: str) -> None:
+        node.wait_until(lambda: text in node.log.read_text(), text)
+
+    def await_success(self, command: str) -> str:
+        """Waits until the command exits with 0 on machine 1. Returns what it printed."""
+        return wait_until(lambda: self.machines[1].shell(
+            f"if {command} >output 2>&1; then cat output; fi"), command, pause_s=0.3)
+
     def await_failure(self, *reasons: str) -> None:
         """Waits until the page's last command fails for exactly these reasons."""
         check = re.sub(r"--wait \w+", "--wait 1s", commands()[-1][1])
@@ -113,6 +262,16 @@ class ProductionTest(unittest.TestCase):
         stranger = "holdfast enqueue mail x --endpoint 10.0.0.3:7400"
         self.assertIn("token", second.shell(f"{stranger} --ca node-2/ca.pem", codes=range(1, 20)))
         second.shell(f"{stranger} --timeout 1s", codes=range(1, 20))
+
+    def check_regained_access(self) -> None:
+        ((_, code),) = sections("docs/security.md")["Regain access"]
+        # The shell still names the lost file. It may or may not have the other variables.
+        for name, before in (("admin2", "export HOLDFAST_TOKEN_FILE=lost"),
+                             ("admin3", "unset HOLDFAST_TOKEN_FILE HOLDFAST_ENDPOINT HOLDFAST_CA")):
+            printed = self.machines[1].shell(
+                f"{before}\n{code.replace('admin2', name)}"
+                "holdfast token whoami --endpoint 10.0.0.2:7400 --ca cluster/certs/ca.pem")
+            self.assertRegex(printed, rf"{name} +admin\b")
 
     def check_restore_as_root(self) -> None:
         first = self.machines[1]
