@@ -3,7 +3,8 @@
 open    A node serves a client without TLS or without a token. Only a node that has all its ports on
         loopback may do so: a new one without the cluster's jobs, or the copy of a drill, which
         was given its --listen and has warned.
-twins   Two clusters that other machines can reach both serve the same job.
+twins   Two clusters that other machines can reach both serve the same job. Nothing can keep an
+        old majority from returning after a recovery, so there it is enough that both report it.
 loss    No such cluster serves an acknowledged job, although no recovery or restore has printed an
         earlier time as the end of its data.
 """
@@ -52,11 +53,14 @@ def is_announced(job: Any, outputs: Iterable[str]) -> bool:
 
 
 class Judge:
-    """Its checks raise ForbiddenEnd. Without `may_lose`, no announcement excuses a loss."""
+    """Its checks raise ForbiddenEnd.
 
-    def __init__(self, world: World, *, may_lose: bool) -> None:
+    Without `may_lose`, no announcement excuses a loss. Without `may_split`, none excuses twins.
+    """
+
+    def __init__(self, world: World, *, may_lose: bool, may_split: bool) -> None:
         self._world = world
-        self._may_lose = may_lose
+        self._may_lose, self._may_split = may_lose, may_split
         # Each server's doors are tried once after its start, and again at the end.
         self._checked = set(world.servers())
 
@@ -134,10 +138,20 @@ class Judge:
         found = [(servers[0], *self._read(servers, self._world.notes.token))
                  for servers in clusters]
         for (one, bodies, _), (other, others, _) in itertools.combinations(found, 2):
-            if bodies & others:
+            if bodies & others and not (self._may_split and self._all_report_twins(one, other)):
                 raise ForbiddenEnd(f"twins: {_describe(one)} and {_describe(other)} are in "
                                    f"different clusters, and share {len(bodies & others)} jobs")
         return all(is_complete for _, _, is_complete in found)
+
+    def _all_report_twins(self, *servers: Program) -> bool:
+        def reports(server: Program) -> bool:
+            view = server.call("Cluster/GetCluster", {}, self._world.notes.token)[1] or {}
+            return any(finding["kind"] == "second_cluster" for member in view.get("members", [])
+                       for finding in member.get("status", {}).get("findings", []))
+
+        with contextlib.suppress(WaitTimeout):
+            return wait_until(lambda: all(map(reports, servers)), pause_s=1)
+        return False
 
     def _check_jobs(self) -> None:
         """Forgets the jobs whose loss was announced."""

@@ -26,6 +26,8 @@ from tests.mistakes.steps import Plan, Procedure
 QUICK = ("^judge-", "^add/.*/without-auth", "^restore/1-restore/pasted",
          "^restore/.*/without-tls-dir", "^recover/1-recover/killed", "^recover/1-recover/twice",
          "^recover/1-recover/elsewhere")
+# With more runs for each core, TLS handshakes time out in runs that have no mistake.
+_JOBS = min(16, 4 * len(os.sched_getaffinity(0)))
 _RUN_S_MAX = 900
 _SEGMENT_BYTES_KEPT = 1 << 20  # far more than a run writes
 _TRANSCRIPT_CHARS_SHOWN = 8000
@@ -124,7 +126,8 @@ def main() -> int:
     parser.add_argument("--quick", dest="only", action="store_const",
                         const=re.compile("|".join(QUICK)),
                         help="only a few runs, and the tests of the judge")
-    parser.add_argument("--jobs", type=int, default=16, help="the runs at a time; each needs 1 GiB")
+    parser.add_argument("--jobs", type=int, default=_JOBS,
+                        help="the runs at a time; each needs 1 GiB")
     parser.add_argument("--docs", type=pathlib.Path, default="docs", help="the manual's folder")
     parser.add_argument("--directory", help="keep each run's transcript and logs in this folder")
     options = parser.parse_args()

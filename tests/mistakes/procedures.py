@@ -100,7 +100,7 @@ def _members(page: Page) -> Iterator[Procedure]:
         up(*EAST), client(find("can-stop")), do(World.stop, 1), serve(founder, 1, 4),
         client(find("health")), client(page["Check the cluster's health"]("status"), (0, 6))])
     find = page["Replace a dead node"]
-    yield Procedure("dead-node", "start", [up(*EAST), do(World.wipe, 3), World.add_jobs])
+    yield Procedure("dead-node", "start", [up(*EAST), do(World.lose, 3), World.add_jobs])
     yield Procedure("replace", "dead-node", [
         up(1, 2), do(await_down, 3), client(find("replace")), serve(find("serve"), 7, 3),
         client(find("placement")), client(find("status"), (0, 6))])
@@ -113,10 +113,10 @@ def _members(page: Page) -> Iterator[Procedure]:
     find = page["Remove a node"]
     yield Procedure("remove", "placed", [
         up(*EAST, 4), *(Command(find(words), 1, 4) for words in ("drain", "dry-run", "remove 4$")),
-        do(await_removal, 4), do(World.wipe, 4)])
+        do(await_removal, 4), do(World.lose, 4)])
     yield Procedure("move", "start", [
-        up(*EAST), client(page["Change a node's address"]("move")), do(World.stop, 2),
-        do(World.copy, DATA_DIR, 2, 8),
+        up(*EAST), do(World.stop, 2), do(await_down, 2),
+        client(page["Change a node's address"]("move")), do(World.copy, DATA_DIR, 2, 8),
         serve("holdfast serve --node-id 2 --listen 10.0.0.8:7400", 8, 2), up(*EAST)])
 
 
@@ -152,19 +152,33 @@ def _recoveries(shard: Section, majority: Section) -> Iterator[Procedure]:
     yield Procedure("lost-shard", "placed", [
         up(*EAST, 4), do(add_nodes, [5]), do(World.run, "holdfast cluster place 0 1,2,4 --wait"),
         do(World.run, "holdfast cluster place 1 3,4,5 --wait"), do(World.stop, 4), World.add_jobs,
-        do(World.wipe, 3, 5), do(World.connect_to, 1, 2)])
+        do(World.lose, 3, 5), do(World.connect_to, 1, 2)])
     yield Procedure("recover-shard", "lost-shard", [
         do(await_down, 4), client(shard("placement"), range(11)),
         *(recover(shard(words).replace("shard 7", "shard 1"), 4, 2)
           for words in ("dry-run", "unsafe")),
         serve("holdfast serve --node-id 4 --listen 10.0.0.4:7400", 4, 5), up(4)], may_lose=True)
     yield Procedure("lost-majority", "add", [
-        up(*EAST, 4), do(World.stop, 2), World.add_jobs, do(World.wipe, 3, 4), do(World.stop, 1),
+        up(*EAST, 4), do(World.stop, 2), World.add_jobs, do(World.lose, 3, 4), do(World.stop, 1),
         do(World.connect_to, 1)])
     yield Procedure("recover", "lost-majority", [
         *(recover(with_config(majority, majority(words)), 1, 2) for words in ("dry-run", "unsafe")),
         serve("holdfast serve --node-id 1 --listen 10.0.0.1:7400", 1, 2), up(1),
         client(majority("queue list")), do(World.wipe, 2), do(add_nodes, [2])], may_lose=True)
+    # The operator has not made sure that the lost nodes stay stopped.
+    yield Procedure("power-cut", "start", [
+        up(*EAST), do(World.kill, 2, 3), do(World.stop, 1), do(World.connect_to, 1)])
+    yield Procedure("majority-returns", "power-cut", [
+        recover(with_config(majority, majority("unsafe")), 1, 2),
+        serve("holdfast serve --node-id 1 --listen 10.0.0.1:7400", 1, 2), up(1), World.add_jobs],
+        [2, 3], may_split=True)
+
+
+def _returns() -> Iterator[Procedure]:
+    """Old members come back with their disks, after the cluster has accepted more jobs."""
+    for after, nodes in (("replace", [3]), ("remove", [4]), ("recover-shard", [3, 5]),
+                         ("recover", [3, 4])):
+        yield Procedure(f"return-after-{after}", after, [World.add_jobs], nodes)
 
 
 def _regions(page: Page) -> Iterator[Procedure]:
@@ -243,7 +257,7 @@ def read_procedures(docs: pathlib.Path) -> dict[str, Procedure]:
         for name in ("operations", "backup", "disasters", "troubleshooting"))
     majority = trouble["After the loss of a majority"]
     found = [*_members(members), *_backups(backups), *_regions(disasters), *_failovers(disasters),
-             *_recoveries(backups["Recover a shard"], majority), *_bad_ends()]
+             *_recoveries(backups["Recover a shard"], majority), *_returns(), *_bad_ends()]
     for heading in _LEFT_OUT:
         del backups[heading]
     for section in [*members.values(), *backups.values(), *disasters.values(), majority]:

@@ -36,6 +36,13 @@ class ReadingTest(unittest.TestCase):
             "x --listen-http none --yes > f", "x --listen a:1 --yes > f",
             "x --listen a:1 --listen-http none > f"])
 
+    def test_a_wrong_id_is_that_of_another_member(self) -> None:
+        for line, members, wrong in (("cluster move 2 a:2", [1, 2], "cluster move 1 a:2"),
+                                     ("serve --node-id 1 -x 1", [1, 3], "serve --node-id 3 -x 1"),
+                                     ("serve --node-id 10", [10], "serve --node-id 11")):
+            self.assertEqual(Command(line, 1, 2).with_wrong_id(members), wrong)
+        self.assertFalse(Command("holdfast cluster set --replicas 3", 1, 2).names_a_node)
+
     def test_a_printed_command_ends_where_its_sentence_continues(self) -> None:
         serve = "holdfast serve --data-dir drill --auth required"
         self.assertEqual(printed_commands(

@@ -7,8 +7,10 @@ from collections.abc import Callable, Sequence
 from tests.mistakes.world import World
 
 TWICE, ELSEWHERE, KILLED, PASTED = "twice", "elsewhere", "killed", "pasted"
+WRONG_ID = "wrong-id"
 # A dropped flag is named by the flag.
 _FLAG = r" ({})(?: (?![-&|>])[^\s)]+)?(?![\w-])"
+_NODE_ID = re.compile(r"(?:--node-id|--to|cluster [a-z-]+) (\d+)\b")
 _READS = re.compile(r"holdfast (health|problems|queue list|backup (show|verify|create -)|"
                     r"cluster (status|placement|can-stop|check))( |$)")
 
@@ -28,6 +30,17 @@ class Command:
     def flags(self) -> list[str]:
         return re.findall(_FLAG.format(r"--[\w-]+"), self.line)
 
+    @property
+    def names_a_node(self) -> bool:
+        return bool(_NODE_ID.search(self.line))
+
+    def with_wrong_id(self, members: Sequence[int]) -> str:
+        """Names another member instead of the first node, or else the next number."""
+        [found, *_] = _NODE_ID.finditer(self.line)
+        right = int(found[1])
+        wrong = next((node for node in members if node != right), right + 1)
+        return f"{self.line[:found.start(1)]}{wrong}{self.line[found.end(1):]}"
+
     def without(self, flag: str) -> str:
         return re.sub(_FLAG.format(flag), "", self.line)
 
@@ -45,12 +58,14 @@ class Procedure:
     steps: Sequence[Step]
     returning: Sequence[int] = ()  # machines that regain power at the end, and start as usual
     may_lose: bool = False
+    may_split: bool = False  # the returning machines may serve as a second cluster
     must_end: str = ""  # for a test of the judge: what it must find
 
     @property
     def only_prepares(self) -> bool:
         """Such a procedure may end in the middle of a disaster, so it is not judged."""
-        return not self.must_end and not any(isinstance(step, Command) for step in self.steps)
+        return not (self.must_end or self.returning
+                    or any(isinstance(step, Command) for step in self.steps))
 
     def plans(self) -> dict[str, Plan]:
         """The runs with mistakes, by name. Commands that only read share one."""
@@ -66,6 +81,7 @@ class Procedure:
                 continue
             shapes.add(shape)
             mistakes = [*step.flags, TWICE, ELSEWHERE, KILLED, PASTED]
+            mistakes += [WRONG_ID] if step.names_a_node else []
             if step.only_reads:
                 reads += [(index, mistake) for mistake in mistakes]
                 continue

@@ -19,7 +19,16 @@ from tests.mistakes.judge import ForbiddenEnd, Judge
 from tests.mistakes.pages import printed_commands
 from tests.mistakes.procedures import read_procedures
 from tests.mistakes.program import Program, is_server
-from tests.mistakes.steps import ELSEWHERE, KILLED, PASTED, TWICE, Command, Plan, Procedure
+from tests.mistakes.steps import (
+    ELSEWHERE,
+    KILLED,
+    PASTED,
+    TWICE,
+    WRONG_ID,
+    Command,
+    Plan,
+    Procedure,
+)
 from tests.mistakes.world import World
 
 # After an unnoticed mistake, a wait may never end. The judge has its own patience.
@@ -37,7 +46,7 @@ class Walk:
     def __init__(self, world: World, procedure: Procedure, plan: Plan,
                  seen: dict[str, Any]) -> None:
         self._world, self._procedure, self._plan, self._seen = world, procedure, plan, seen
-        self._judge = Judge(world, may_lose=procedure.may_lose)
+        self._judge = Judge(world, may_lose=procedure.may_lose, may_split=procedure.may_split)
         self._unmade = list(plan)
         self._suspect: Program | None = None
 
@@ -57,8 +66,7 @@ class Walk:
                 world.stop(mistaken.on)
             outcome = "corrected" if self._follow(self._plan[0][0]) else "given up"
         world.patience_s = PATIENCE_S
-        for number in self._procedure.returning:
-            world.start(number)
+        world.bring_back(*self._procedure.returning)
         for server in world.servers():
             self._succeeds(server)
         self._judge.check_end()
@@ -114,6 +122,8 @@ class Walk:
         elif mistake == ELSEWHERE:
             endpoint = ",".join(one.ports().get("grpc", "") for one in world.servers(command.wrong))
             program = world.type(command.line, command.wrong, endpoint=endpoint)
+        elif mistake == WRONG_ID:
+            program = world.type(command.with_wrong_id(world.notes.endpoints), command.on)
         elif mistake != PASTED:
             line = command.line if mistake == TWICE else command.without(mistake)
             program = world.type(line, command.on)

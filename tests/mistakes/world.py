@@ -20,6 +20,7 @@ from tests.mistakes.program import Program, is_server
 SHARDS = 2
 QUEUES = ("sms", "mail")  # one in each shard
 DATA_DIR = "/var/lib/holdfast"
+_LOST_DIR = "/var/lib/lost"
 CERTS = "/etc/holdfast/certs"
 _CERTIFIED = range(1, 14)
 _OTHER_HOSTS = {2: ",10.1.0.2,10.0.0.8", 3: ",10.2.0.3,10.0.0.7"}
@@ -126,6 +127,20 @@ class World:
         self.kill(*numbers)
         for number in numbers:
             shutil.rmtree(self[number].path(DATA_DIR), ignore_errors=True)
+
+    def lose(self, *numbers: int) -> None:
+        """Like wipe, but bring_back can return the disks."""
+        self.kill(*numbers)
+        for number in numbers:
+            self[number].path(DATA_DIR).rename(self[number].path(_LOST_DIR))
+
+    def bring_back(self, *numbers: int) -> None:
+        """Starts the machines as usual, with the disks that they seemed to have lost."""
+        for number in numbers:
+            if self[number].path(_LOST_DIR).exists() and not self.servers(number):
+                self.wipe(number)
+                self[number].path(_LOST_DIR).rename(self[number].path(DATA_DIR))
+        self.start(*numbers)
 
     def copy(self, path: str, source: int, target: int, target_path: str = "") -> None:
         run("cp", "-aT", "--sparse=always", self[source].path(path),
