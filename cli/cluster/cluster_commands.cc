@@ -61,18 +61,28 @@ void SuggestJoin(CliContext* context, const v1::ClusterView& changed, uint64_t n
 }
 
 // The other nodes use the new address at once, and a cluster without a quorum cannot correct it.
-bool ConfirmNewAddress(CliContext* context, const ClusterArguments& arguments) {
-  if (arguments.yes || !WasTypedAtTerminal()) return true;
+void RunMoveMember(CliContext* context, const ClusterArguments& arguments) {
+  v1::UpdateMemberAddressRequest request;
+  request.set_node_id(arguments.node);
+  request.set_address(arguments.address);
+  request.set_force(arguments.yes);
   const auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-  if (!view.has_value()) return false;
-  if (!DoesQuorumNeedNode(*view, arguments.node)) return true;
-  std::fputs(absl::StrCat("holdfast: warning: a quorum needs node ", arguments.node,
-                          ", so queues stop until it answers at the new address. A wrong address "
-                          "cannot be corrected without a quorum\n")
-                 .c_str(),
-             stderr);
-  return AskToConfirm(
-      context, absl::StrCat("move node ", arguments.node, " to ", Printable(arguments.address)));
+  if (!view.has_value()) return;
+  const auto member = std::ranges::find(view->members(), arguments.node, &v1::Member::node_id);
+  if (DoesQuorumNeedNode(*view, arguments.node) && member->address() != arguments.address) {
+    std::fputs(absl::StrCat("holdfast: warning: a quorum needs node ", arguments.node,
+                            ", so a move stops queues until it answers at the new address. A wrong "
+                            "address cannot be corrected without a quorum\n")
+                   .c_str(),
+               stderr);
+    if (!arguments.yes && WasTypedAtTerminal()) {
+      const std::string question =
+          absl::StrCat("move node ", arguments.node, " to ", Printable(arguments.address));
+      if (!AskToConfirm(context, question)) return;
+      request.set_force(true);
+    }
+  }
+  CallAndPrint(context, &v1::Cluster::Stub::UpdateMemberAddress, request);
 }
 
 // An old node would ignore or not know the request. nullopt: `context` has reported a failure.
@@ -191,14 +201,9 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
   AddYesFlag(command, &demote->yes);
 
   auto move = std::make_shared<ClusterArguments>();
-  command = AddOnNode(cluster, "move", "Changes the address at which the other nodes reach a node",
-                      move, [context](const ClusterArguments& arguments) {
-                        if (!ConfirmNewAddress(context, arguments)) return;
-                        v1::UpdateMemberAddressRequest request;
-                        request.set_node_id(arguments.node);
-                        request.set_address(arguments.address);
-                        CallAndPrint(context, &v1::Cluster::Stub::UpdateMemberAddress, request);
-                      });
+  command = AddOnNode(
+      cluster, "move", "Changes the address at which the other nodes reach a node", move,
+      [context](const ClusterArguments& arguments) { RunMoveMember(context, arguments); });
   command->add_option("ADDRESS", move->address, "HOST:PORT")->required();
   AddYesFlag(command, &move->yes);
 

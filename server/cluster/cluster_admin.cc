@@ -144,6 +144,12 @@ absl::StatusOr<MembersView> ClusterAdmin::Next(MembersView now, const MemberChan
   if (change.kind == MemberChange::Kind::kReplace && now.ReplicaOf(change.node) != ReplicaId()) {
     RETURN_IF_ERROR(CheckShardsSpareDisk(*parts_.cluster->placement()->table(), change.node, up));
   }
+  if (change.kind == MemberChange::Kind::kMove && !change.is_forced && next != now) {
+    const std::shared_ptr<const PlacementTable> table = parts_.cluster->placement()->table();
+    for (const PlacementRow& row : table->rows) {
+      RETURN_IF_ERROR(CheckMoveKeepsMajority(change.node, row.FormerVoters(), up));
+    }
+  }
   return next;
 }
 

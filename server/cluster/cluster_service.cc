@@ -244,7 +244,8 @@ void ClusterService::UpdateMemberAddress(rpc::Call* call,
   Change(call,
          {.kind = MemberChange::Kind::kMove,
           .node = NodeId(request->node_id()),
-          .address = request->address()},
+          .address = request->address(),
+          .is_forced = request->force()},
          response);
 }
 

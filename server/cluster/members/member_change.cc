@@ -35,14 +35,22 @@ absl::Status CheckNewAddress(const MembersView& now, const MemberChange& change)
   return absl::OkStatus();
 }
 
+std::vector<NodeId> JoinedVotersOf(const MembersView& view) {
+  std::vector<NodeId> voters;
+  for (const auto& [node, member] : view.members) {
+    if (member.state == MemberState::kVoter && member.disk != DiskId()) voters.push_back(node);
+  }
+  return voters;
+}
+
 // That those who vote without `node` can go on without it.
 absl::Status CheckMajorityWithout(const MembersView& now, const MemberChange& change,
                                   const std::set<NodeId>& up) {
   const NodeId node = change.node;
   std::vector<uint64_t> voters;
   std::vector<uint64_t> down;
-  for (const auto& [other, member] : now.members) {
-    if (other == node || member.state != MemberState::kVoter || member.disk == DiskId()) continue;
+  for (const NodeId other : JoinedVotersOf(now)) {
+    if (other == node) continue;
     voters.push_back(other.value());
     if (!up.contains(other)) down.push_back(other.value());
   }
@@ -208,6 +216,9 @@ class Changer {
   absl::Status Move() {
     if (member_ == nullptr) return NotAMember();
     RETURN_IF_ERROR(CheckNewAddress(next_, change_));
+    if (member_->address != change_.address && !change_.is_placed && !change_.is_forced) {
+      RETURN_IF_ERROR(CheckMoveKeepsMajority(change_.node, JoinedVotersOf(next_), up_));
+    }
     member_->address = change_.address;
     return absl::OkStatus();
   }
@@ -261,6 +272,24 @@ absl::StatusOr<MembersView> Changed(const MembersView& now, const MemberChange& 
   RETURN_IF_ERROR(Changer(&next, change, up).Apply());
   if (next != now) ++next.version;
   return next;
+}
+
+absl::Status CheckMoveKeepsMajority(NodeId node, const std::vector<NodeId>& voters,
+                                    const std::set<NodeId>& up) {
+  if (!up.contains(node) || std::ranges::count(voters, node) == 0) return absl::OkStatus();
+  std::vector<std::string> down;
+  for (const NodeId voter : voters) {
+    if (!up.contains(voter)) down.push_back(NameOfNode(voter));
+  }
+  const bool has_bare_majority = voters.size() - down.size() == voters.size() / 2 + 1;
+  if (down.empty() || !has_bare_majority) return absl::OkStatus();
+  const std::string missing = absl::StrJoin(down, " and ");
+  return RefuseChange(
+      absl::StrCat(NameOfNode(node), " is running, and without ", missing,
+                   " a majority needs it. Queues would stop until it runs at the new address. "
+                   "Check the node id, "
+                   "or bring back ",
+                   missing, " first. If you accept the outage, add --yes (force in the API)"));
 }
 
 const MembersView& MembersToChange(const MembersView& recorded, const MembersView& known,

@@ -9,7 +9,9 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "server/cluster/members/membership.h"
@@ -41,6 +43,7 @@ struct MemberChange {
   // leader waits until its own step is safe.
   bool is_placed = false;
   bool as_standby = false;  // kAdd. It is then a learner, whatever `as` says
+  bool is_forced = false;   // kMove: even if it costs a majority
 };
 
 // The table after the change: of the next version, or equal to `now` if it is there already.
@@ -48,6 +51,12 @@ struct MemberChange {
 // voters of which no majority is up, or does not fit what is there; INVALID_ARGUMENT: the address
 // is none.
 absl::StatusOr<MembersView> Changed(const MembersView& now, const MemberChange& change,
+                                    const std::set<NodeId>& up);
+
+// A running node is cut off from its move until it restarts at the new address. FAILED_PRECONDITION
+// if that costs `voters` their majority because one of them is down. Two voters that are both up
+// pass, because they have no other way to move. Changed checks this unless the shards are placed.
+absl::Status CheckMoveKeepsMajority(NodeId node, const std::vector<NodeId>& voters,
                                     const std::set<NodeId>& up);
 
 // A forced recovery of shard 0 may lose changes that some nodes still have. `generation` counts

@@ -120,6 +120,25 @@ TEST(MemberChange, AddressesAreOnesAndOfOneNode) {
   EXPECT_EQ(Must(Three(), move).Find(NodeId(3))->address, "10.0.0.9:7400");
 }
 
+// A script moved the healthy node instead of the dead one, and no majority was left to undo that.
+TEST(MemberChange, MoveCannotCutOffANodeThatTheMajorityNeeds) {
+  const Nodes third_is_down = {NodeId(1), NodeId(2)};
+  MemberChange move = {.kind = Kind::kMove, .node = NodeId(2), .address = "10.0.0.9:7400"};
+  EXPECT_TRUE(Says(Refusal(Three(), move, third_is_down), "without node 3 a majority needs it"));
+  // A removal would leave two of three voters here, but a move leaves two of four.
+  const MembersView four = ViewOf({Member(1), Member(2), Member(3), Member(4)});
+  Refusal(four, move, {NodeId(1), NodeId(2), NodeId(3)});
+
+  Must(Three(), move, {NodeId(1), NodeId(3)});
+  Must(ViewOf({Member(1), Member(2)}), move);
+  Must(ViewOf({Member(1), Member(2, MemberState::kLearner), Member(3), Member(4)}), move,
+       {NodeId(1), NodeId(2), NodeId(3)});
+  const MembersView moved = Must(Three(), move);
+  EXPECT_EQ(Must(moved, move, third_is_down), moved);
+  move.is_forced = true;
+  EXPECT_EQ(Must(Three(), move, third_is_down), moved);
+}
+
 TEST(MemberChange, ALearnerIsPromoted) {
   MemberChange add = Add(4, "10.0.0.4:7400");
   add.as = MemberState::kLearner;

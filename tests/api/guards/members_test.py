@@ -146,6 +146,23 @@ class MembersTest(unittest.TestCase):
         first.cli("cluster", "move", 3, cluster[2].address)
         first.cli("cluster", "placement", *WAIT)
 
+    def test_script_cannot_move_a_node_that_a_majority_needs(self) -> None:
+        for settings, confirmation in (({}, "--yes"), ({"replicas": 3}, "")):
+            with self.subTest(settings):
+                first, second, third = self.start(3, **settings)
+                third.stop()
+                await_down(first, 3)
+                address = ports.reserve_address()
+                self.assertIn("without node 3 a majority needs it",
+                              first.cli("cluster", "move", 2, address, codes=[1]).stderr)
+                first.cli("enqueue", "q", "x")
+                for harmless in (2, second.address), (3, ports.reserve_address()):
+                    self.assertEqual(first.cli("cluster", "move", *harmless).stderr, "")
+
+                done = type_line(first, f"cluster move 2 {address} {confirmation}", "y")
+                self.assertIn("warning: a quorum needs node 2", done.stderr)
+                self.assertEqual(done.returncode, 0, done)
+
 
 if __name__ == "__main__":
     overlap.main()
