@@ -56,6 +56,17 @@ std::vector<ClusterVerdict> JudgeCluster(const v1::ClusterView& view) {
            WhyNodeCannotRestart(view)}};
 }
 
+// It appears only as a failure, because no node can rule out a cluster that it does not reach.
+void AddSecondClusterVerdict(const v1::ClusterView& view, std::vector<ClusterVerdict>* verdicts) {
+  for (const v1::Member& member : view.members()) {
+    for (const v1::Finding& finding : member.status().findings()) {
+      if (finding.kind() != "second_cluster") continue;
+      verdicts->insert(verdicts->begin(), {"second_cluster", "", finding.message()});
+      return;
+    }
+  }
+}
+
 void PrintClusterVerdicts(const std::vector<ClusterVerdict>& verdicts, CliContext* context) {
   nlohmann::json json;
   for (const ClusterVerdict& verdict : verdicts) {
@@ -75,7 +86,8 @@ void RunClusterCheck(absl::Duration wait, CliContext* context) {
         context->client().Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
     const bool is_last = MonotonicTime::Now() >= deadline || context->exit_code() != kExitOk;
     if (view.ok()) {
-      const std::vector<ClusterVerdict> verdicts = JudgeCluster(*view);
+      std::vector<ClusterVerdict> verdicts = JudgeCluster(*view);
+      AddSecondClusterVerdict(*view, &verdicts);
       if (is_last || std::ranges::all_of(verdicts, &ClusterVerdict::ok)) {
         return PrintClusterVerdicts(verdicts, context);
       }

@@ -133,6 +133,15 @@ groups:
             disk while the other nodes are healthy. For a single node, keep your last backup. See
             docs/troubleshooting.md.
 
+      - alert: HoldfastSecondCluster
+        expr: max by (job, namespace) (holdfast_problems{kind="second_cluster"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A recovered node of {{ $labels.job }} and nodes of its old cluster are both running."
+          description: >-
+            Both clusters may hand out the same jobs. `holdfast problems` names the nodes. Stop one cluster, and
+            keep the data directories of both. See docs/troubleshooting.md.
+
       - alert: HoldfastDiskSick
         expr: max by (job, namespace, member) (holdfast_member_ailment{kind="disk_sick"}) > 0
         for: 1m

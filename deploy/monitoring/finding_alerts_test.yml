@@ -35,6 +35,8 @@ tests:
       - {series: 'holdfast_problems{job="new",instance="1",kind="tokens_differ"}', values: '0x15 1x4'}
       - {series: 'holdfast_problems{job="start_blocked",instance="1",kind="start_blocked"}', values: '1x20'}
       - {series: 'holdfast_problems{job="new",instance="1",kind="start_blocked"}', values: '0x15 1x4'}
+      - {series: 'holdfast_problems{job="second_cluster",instance="1",kind="second_cluster"}', values: '0x19 1'}
+      - {series: 'holdfast_problems{job="mended",instance="1",kind="second_cluster"}', values: '1x18 0x1'}
     promql_expr_test:
       - expr: sum by (job, alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -48,3 +50,4 @@ tests:
           - {labels: '{job="one_disk",alertname="HoldfastOneDisk"}', value: 1}
           - {labels: '{job="voters_split",alertname="HoldfastVotersSplit"}', value: 1}
           - {labels: '{job="standby_removed",alertname="HoldfastStandbyRemoved"}', value: 1}
+          - {labels: '{job="second_cluster",alertname="HoldfastSecondCluster"}', value: 1}

@@ -16,6 +16,8 @@ using peer::v1::Welcome;
 constexpr char kDomain[] = "holdfast";
 constexpr char kReasonPrefix[] = "REFUSAL_REASON_";
 constexpr char kSupersedingDiskKey[] = "disk_id";
+constexpr char kKeepBothDirectories[] =
+    "Keep the data directories of both, because each may have jobs that the other lacks";
 constexpr uint32_t kShardsMax = 4096;
 
 void Fill(const PeerIdentity& self, Identity* identity) {
@@ -43,8 +45,9 @@ std::optional<Refusal> CheckCluster(const Identity& speaker, const PeerIdentity&
         absl::StrCat(who, " belongs to cluster ", speaker.cluster_id(), ", but node ",
                      self.node.value(), " at ", self.address, " belongs to cluster ",
                      self.cluster_id,
-                     ": correct the address that leads to the wrong node. To move a node to this "
-                     "cluster, start it with an empty --data-dir and --join")};
+                     ": correct the address that leads to the wrong node. If one cluster was "
+                     "recovered or restored from the other, stop one of them. ",
+                     kKeepBothDirectories)};
   }
   if (speaker.shards() != self.shards) {
     return Refusal{peer::v1::REFUSAL_REASON_WRONG_SHARDS,
@@ -125,6 +128,14 @@ std::optional<Refusal> CheckHello(const peer::v1::Hello& hello, const PeerIdenti
                                 " has taken over from cluster ", self.fenced_cluster_id,
                                 ", and now belongs to cluster ", self.cluster_id),
                    self.replica};
+  }
+  if (dialer.cluster_id() != self.cluster_id && hello.to_disk_id() == self.replica.value()) {
+    return Refusal{peer::v1::REFUSAL_REASON_WRONG_CLUSTER,
+                   absl::StrCat("node ", self.node.value(), " at ", self.address,
+                                " was recovered from cluster ", dialer.cluster_id(),
+                                ", and serves its jobs as cluster ", self.cluster_id,
+                                ". Unless that was a mistake, stop all nodes of the old cluster. ",
+                                kKeepBothDirectories)};
   }
   if (auto refusal = CheckCluster(dialer, self)) return refusal;
   if (hello.to_node_id() != self.node.value()) {

@@ -67,7 +67,14 @@ const HelloCase kHelloCases[] = {
      grpc::StatusCode::INVALID_ARGUMENT, "required field", ""},
     {"wrong cluster", [](Hello* hello) { hello->mutable_identity()->set_cluster_id(kOther); },
      peer::v1::REFUSAL_REASON_WRONG_CLUSTER, grpc::StatusCode::FAILED_PRECONDITION, kOther,
-     "--join"},
+     "Keep the data directories of both"},
+    {"the cluster from which the acceptor was recovered",
+     [](Hello* hello) {
+       hello->mutable_identity()->set_cluster_id(kOther);
+       hello->set_to_disk_id(IdentityOf(1).replica.value());
+     },
+     peer::v1::REFUSAL_REASON_WRONG_CLUSTER, grpc::StatusCode::FAILED_PRECONDITION,
+     "node 1 at host1:7400 was recovered", "Keep the data directories of both"},
     {"wrong S", [](Hello* hello) { hello->mutable_identity()->set_shards(16); },
      peer::v1::REFUSAL_REASON_WRONG_SHARDS, grpc::StatusCode::FAILED_PRECONDITION,
      "has 16 shards, but node 1 has 8", "empty --data-dir"},
@@ -151,7 +158,7 @@ TEST(Greeting, EachMistakeOfAnAcceptorHasItsReason) {
     const char* says;
   } cases[] = {
       {"cluster", [](Welcome* w) { w->mutable_identity()->set_cluster_id(kOther); },
-       peer::v1::REFUSAL_REASON_WRONG_CLUSTER, "--join"},
+       peer::v1::REFUSAL_REASON_WRONG_CLUSTER, "Keep the data directories"},
       {"shards", [](Welcome* w) { w->mutable_identity()->set_shards(1); },
        peer::v1::REFUSAL_REASON_WRONG_SHARDS, "has 1 shards"},
       {"node", [](Welcome* w) { w->mutable_identity()->set_node_id(3); },
@@ -337,7 +344,7 @@ TEST(PeerTransport, ADialerThatIsRefusedTellsItsLoopsWhatToDo) {
   a.With([](const TestNode::Told& told) {
     for (const PeerChange& change : told.changes) {
       EXPECT_EQ(change.kind, PeerChange::Kind::kRefused);
-      EXPECT_THAT(change.why, AllOf(HasSubstr(kOther), HasSubstr("--join")));
+      EXPECT_THAT(change.why, AllOf(HasSubstr(kOther), HasSubstr("was recovered")));
     }
   });
   EXPECT_FALSE(a.transport()->Status()[0].up);

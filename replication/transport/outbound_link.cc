@@ -106,6 +106,7 @@ void OutboundLink::GreetLocked(const std::string& target) {
   incoming_ = std::make_shared<Incoming>(ReaderLimits(options));
   peer::v1::PeerFrame hello;
   *hello.mutable_hello() = MakeHello(options.self, to_, dial_.value());
+  hello.mutable_hello()->set_to_disk_id(place_.replica.value());
   // The stream counts until it has released its listener, which outlasts the last call of it.
   environment_.streams->Add();
   const std::shared_ptr<Listener> listener(

@@ -34,9 +34,9 @@ std::string RecoverAdvice::BetterStep(const RecoveryObjection& refusal,
       return "Start this node as before, and check which shards have stopped: holdfast cluster "
              "placement --shards";
     case Kind::kRecovered:
-      return absl::StrCat(
-          "Use that cluster", where,
-          ", and add this node to it with an empty data directory: holdfast cluster add --help");
+      return absl::StrCat("Use that cluster", where,
+                          ". Keep this data directory, which may have jobs that it lacks, and add "
+                          "this node to it with a new one: holdfast cluster add --help");
     case Kind::kFenced:
       return "If that cluster is lost too, add --generation 2. Otherwise, add this node to it with "
              "an empty data directory: holdfast cluster add --help";

@@ -36,8 +36,9 @@ constexpr char kRivalFile[] = "rival";
 constexpr absl::Duration kBetweenRivalSurveys = absl::Seconds(1);
 constexpr char kRecoveredStartState[] = "the recovered node is starting: see its log";
 constexpr char kJoinRivalAdvice[] =
-    "Otherwise, add it to that cluster, with an empty data directory. If this node has served "
-    "since its recovery, first save its jobs";
+    "It is safer to use that cluster, and to add this machine to it with a new data directory";
+constexpr char kStopOldClusterAdvice[] =
+    "It is safer to stop the nodes of the old cluster, and then to start this node again";
 
 struct RecoveredStartPort {
   explicit RecoveredStartPort(const Identity& self) : reporter(self, {}, kRecoveredStartState) {}
@@ -47,9 +48,11 @@ struct RecoveredStartPort {
 };
 
 absl::Status RefuseRecoveredStart(const std::string& fact, const std::string& advice) {
-  return absl::FailedPreconditionError(
-      absl::StrCat("this recovered node does not start, because ", fact,
-                   ". To start it anyway, repeat the recovery with --force. ", advice));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this recovered node does not start, because ", fact,
+      ". Keep its data directory, which has the only copy of any job that it has "
+      "accepted since its recovery. A repeat of the recovery with --force starts it anyway. ",
+      advice));
 }
 
 std::string CommandToAddFence(const ServeConfig& config) {
@@ -102,7 +105,9 @@ absl::Status LookForRivals(const Identity& former, const MembersView& members,
       const RecoveryVerdict verdict = WeighRecoveredStart(former, survey);
       if (const RecoveryObjection* const refusal = verdict.refusal()) {
         RememberServingRival(*data.dir, survey);
-        return RefuseRecoveredStart(refusal->fact, kJoinRivalAdvice);
+        const bool is_rival = refusal->kind == RecoveryObjection::Kind::kRecovered;
+        return RefuseRecoveredStart(refusal->fact,
+                                    is_rival ? kJoinRivalAdvice : kStopOldClusterAdvice);
       }
       if (!survey.starting.empty()) awaited = survey.starting.front();
     }

@@ -81,11 +81,6 @@ namespace holdfast {
 namespace {
 
 constexpr int64_t kLookAtDiskMicros = 500'000;
-// Its nodes dial this one every second or so.
-constexpr int64_t kFormerClusterSilentMicros = 30'000'000;
-constexpr char kFormerClusterRunsWarning[] =
-    "the cluster from which this node has taken over is running and is not fenced, so both may "
-    "hand out the same jobs. Stop its nodes, and remove their addresses from your clients";
 
 // Of the queues of a new cluster that have none of their own: 25 attempts take 13 to 16
 // hours.
@@ -261,11 +256,6 @@ std::vector<std::string> NodeWarnings(const std::vector<InitialNode>& edited,
     if (std::string text = ports.member.bootstrap->Warning(); !text.empty())
       warnings.push_back(text);
   }
-  const int64_t heard = ports.member.former_cluster_heard_micros;
-  if (heard != 0 &&
-      ports.member.cluster->executor()->MonotonicMicros() - heard < kFormerClusterSilentMicros) {
-    warnings.emplace_back(kFormerClusterRunsWarning);
-  }
   return warnings;
 }
 
@@ -320,22 +310,12 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
       return tls->NewSessionTo(to);
     };
   }
-  if (member->data.is_new_alone) {
-    options.transport.on_other_cluster = [reasons, member](const peer::v1::Hello& hello) {
-      if (!member->has_others()) reasons->Fail(ExpectedElsewhere(hello, member->data.dir->path()));
-    };
-  }
-  if (member->data.dir->identity().former_cluster_id !=
-      member->data.dir->identity().fenced_cluster_id) {
-    options.transport.on_other_cluster = [member](const peer::v1::Hello& hello) {
-      if (hello.identity().cluster_id() != member->data.dir->identity().former_cluster_id) return;
-      const int64_t now = member->cluster->executor()->MonotonicMicros();
-      const int64_t before = member->former_cluster_heard_micros.exchange(now);
-      if (before == 0 || now - before >= kFormerClusterSilentMicros) {
-        spdlog::error("{}", kFormerClusterRunsWarning);
-      }
-    };
-  }
+  options.transport.on_other_cluster = [reasons, member](const peer::v1::Hello& hello) {
+    if (member->data.is_new_alone && !member->has_others()) {
+      reasons->Fail(ExpectedElsewhere(hello, member->data.dir->path()));
+    }
+    NoteOldCluster(hello, member);
+  };
   options.hooks.on_peer_change = [member](size_t loop, const PeerChange& change) {
     LogPeerChange(loop, change);
     if (loop == 0 && change.kind == PeerChange::Kind::kUp) SeekSafeguardAgreement(member);
@@ -383,6 +363,7 @@ void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedPorts* p
                                     FollowSafeguards(reports, reasons, ports);
                                     CompareStates(reports, reasons, member);
                                     member->disk_watch->OnRound(reports);
+                                    NoteRecoveredMembers(reports, member);
                                     MeasureMembers(reports, member);
                                   },
                               .routine_nodes = [member] { return NodesToWatch(*member); },

@@ -88,6 +88,7 @@ std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, S
     // Some parts of the node do not exist before that.
     if (!ports->has_open_ports) return;
     FillServiceFindings(*ports, status);
+    ports->member.second_cluster.Report(MonotonicTime::Now(), status);
     FillLayoutFindings(&ports->member, status);
     FillFailoverFacts(ports->member, command, status);
   };
@@ -98,6 +99,29 @@ void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report) {
   const auto tokens = ports.process.auth->FileTokenFingerprints(report->cluster_id());
   if (!tokens.has_value()) return;
   report->mutable_file_tokens()->mutable_fingerprints()->insert(tokens->begin(), tokens->end());
+}
+
+void NoteOldCluster(const peer::v1::Hello& hello, ServedMember* member) {
+  const Identity& self = member->data.dir->identity();
+  const peer::v1::Identity& dialer = hello.identity();
+  // The rejection stops a fenced node.
+  if (dialer.cluster_id().empty() || dialer.cluster_id() == self.fenced_cluster_id) return;
+  // Nodes of 0.4.0 name no disk, but a standby remembers their cluster.
+  if (DiskId(hello.to_disk_id()) != self.disk && dialer.cluster_id() != self.former_cluster_id) {
+    return;
+  }
+  member->second_cluster.Note(SecondClusterWatch::Side::kOld, NodeId(dialer.node_id()),
+                              dialer.address(), MonotonicTime::Now());
+}
+
+void NoteRecoveredMembers(const ClusterMonitor::Reports& reports, ServedMember* member) {
+  const Membership::View members = member->membership->Get();
+  for (const auto& [node, heard] : reports) {
+    const ClusterMember* const recovered = heard.was_recovered ? members->Find(node) : nullptr;
+    if (recovered == nullptr) continue;
+    member->second_cluster.Note(SecondClusterWatch::Side::kRecovered, node, recovered->address,
+                                MonotonicTime::Now());
+  }
 }
 
 }  // namespace holdfast

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "server/cluster/node_report.h"
+#include "server/cluster/status/cluster_monitor.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_parts.h"
 
@@ -18,6 +19,10 @@ std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, S
 
 // Adds the fingerprints of this node's file tokens, if only nodes can read the report.
 void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report);
+
+// Both feed the finding of a second cluster. `hello` is from a node of any other cluster.
+void NoteOldCluster(const peer::v1::Hello& hello, ServedMember* member);
+void NoteRecoveredMembers(const ClusterMonitor::Reports& reports, ServedMember* member);
 
 }  // namespace holdfast
 

@@ -52,6 +52,7 @@
 #include "server/services/metrics/metered_engine.h"
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/redundancy_metrics.h"
+#include "server/services/metrics/second_cluster_watch.h"
 #include "server/services/metrics/standby_metrics.h"
 #include "server/services/metrics/timed_log_store.h"
 #include "server/services/outbox/outbox_works.h"
@@ -129,6 +130,7 @@ struct ServedMember {
   RedundancyMetrics redundancy_metrics;
   StandbyMetrics standby_metrics;
   LayoutWatch layout;
+  SecondClusterWatch second_cluster;
   PlacementMetrics placement_metrics;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ClusterNode> cluster;
@@ -143,8 +145,6 @@ struct ServedMember {
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
   std::unique_ptr<Inviter> inviter;
-  // When a node of Identity::former_cluster_id last dialed this one; monotonic. 0: never.
-  std::atomic<int64_t> former_cluster_heard_micros = 0;
 };
 
 // Needs a running engine.

@@ -144,7 +144,7 @@ class Shares(Case):
         three[2].kill()
         shutil.rmtree(three[2].data)
         self.restore_on("three", members[2:], "moving0")
-        self.expect_refusal(three[2].start(), "created without this data directory")
+        self.expect_refusal(three[2].start(), "but this data directory does not")
         for node in three:
             node.kill()
 

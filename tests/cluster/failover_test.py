@@ -204,7 +204,7 @@ class NoFence(StandbyCase):
             node.wait_until(lambda node=node: any(
                 f"taken over as cluster {new_cluster}" in member.get("problem", "")
                 for member in self.status(node)["members"]), "the old cluster's warning")
-        regions[10].wait_until(lambda: "is not fenced" in str(self.status(regions[10])["members"]),
+        regions[10].wait_until(lambda: "is not fenced" in str(self.status(regions[10])["warnings"]),
                                "the new cluster's warning")
         for node in regions.nodes_in("east"):
             Caller([node]).add("q")

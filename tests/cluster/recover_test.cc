@@ -98,7 +98,7 @@ TEST_F(RecoverTest, TheOldMajorityComesBackAndIsRefused) {
   Await("the old members serve", [&] { return IsReady(1) && IsReady(2); });
   EnqueueSome(1, 20);  // they are a majority of what was, and know no better
   Await("the old members are refused",
-        [&] { return nodes_[1]->Log().find("leads to the wrong node") != std::string::npos; });
+        [&] { return nodes_[1]->Log().find("was recovered from cluster") != std::string::npos; });
   EXPECT_EQ(Count(0), jobs) << "nothing of theirs";
   EXPECT_EQ(Leads(), kShards);
   EXPECT_EQ(Count(2), jobs_);

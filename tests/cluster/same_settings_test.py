@@ -158,7 +158,7 @@ class SameSettingsTest(unittest.TestCase):
         first.cli("backup", "create", self.backup)
         together = ("--initial-cluster", first.settings["initial_cluster"])
         for flags in [(), together]:
-            self.assert_exits(self.restore(third, *flags).start(), "created without this data")
+            self.assert_exits(self.restore(third, *flags).start(), "data directory does not")
 
         later = self.start(4)
         self.assert_waits(later, "holdfast cluster add")

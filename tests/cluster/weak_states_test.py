@@ -15,7 +15,8 @@ from tests.harness.regions import ANY_CODE, Regions
 
 TEXTS = {"one_disk": "left on one disk", "voters_split": "If a switch-over was interrupted",
          "standby_removed": "the last standby was removed",
-         "standby_unprotected": "standby 10 is not protected"}
+         "standby_unprotected": "standby 10 is not protected",
+         "second_cluster": "which may have jobs that this cluster lacks"}
 ONE_VOTER: dict[str, Any] = {"voters": ["east"], "listen_http": "127.0.0.1:0"}
 
 
@@ -65,6 +66,37 @@ class WeakStatesTest(StandbyCase):
         regions.lose("east")
         regions.recover(1, "--unsafe")
         await_only(regions.start(1).wait_ready(), "one_disk")
+
+    def test_old_majority_and_recovered_node_report_each_other_and_keep_serving(self) -> None:
+        regions = self.enterContext(
+            Regions(HOLDFAST, node_class=Node, shards=1, listen_http="127.0.0.1:0"))
+        regions.lose("east")
+        regions.recover(1, "--unsafe")
+        recovered = regions.start(1).wait_ready()
+        Caller([recovered]).add("new")
+        old = [regions.start(2), regions.start(3)]
+        await_only(recovered, "one_disk", "second_cluster")
+        for node, other in ((recovered, 2), (recovered, 3), (old[0].wait_ready(), 1)):
+            name = f"node {other} at {regions.advertised[other]}"
+            node.wait_until(lambda node=node, name=name: any(
+                each["kind"] == "second_cluster" and name in each["message"]
+                for each in node.ask("problems")), name, pause_s=0.5)
+            check = node.ask("cluster", "check", codes=[1])
+            self.assertIn(name, check["second_cluster"]["text"])
+            Caller([node]).add("q")
+
+        # An empty directory would wipe the jobs that only one side has.
+        refusal = old[0].wait_until(
+            lambda: re.findall(".*was recovered from cluster.*", old[0].log.read_text()))[0]
+        status = old[0].cli("cluster", "status", codes=ANY_CODE).stdout
+        self.assertEqual(recovered.restart().wait(), 1)
+        [last_words] = re.findall(".*stop the nodes of the old cluster.*", recovered.log_tail())
+        for advice in status, refusal, last_words:
+            self.assertRegex(advice, "Keep (the|its) data director")
+            self.assertNotIn("empty", advice)
+        for node in old:
+            node.stop()
+        self.assertEqual(len(self.ready_bodies(recovered.start().wait_ready(), "new")), 1)
 
     def test_full_standby_is_not_protected_and_gets_no_switchover(self) -> None:
         regions = self.start(**ONE_VOTER)

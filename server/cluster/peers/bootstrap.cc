@@ -139,10 +139,12 @@ std::string MemberAmongLater(const BootstrapOptions& options) {
 
 absl::Status RefuseSecondCluster(const std::string& member, NodeId self) {
   return RefuseGreeting(absl::StrCat(
-      member, ", which was created without this data directory. To join it, start node ",
-      self.value(), " on an empty directory, after holdfast cluster replace ", self.value(),
-      " or holdfast cluster add. To create another cluster, first stop all nodes of that one, and "
-      "empty their directories"));
+      member,
+      ", but this data directory does not. Keep the directory: after a recovery or a restore, it "
+      "may have the only copy of some jobs. To continue with it, stop all nodes of that cluster, "
+      "and give them new directories. To join that cluster instead, start node ",
+      self.value(), " on a new directory, after holdfast cluster replace ", self.value(),
+      " or holdfast cluster add"));
 }
 
 // Checks a cluster that was made with this node's disk.

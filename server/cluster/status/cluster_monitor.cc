@@ -172,13 +172,11 @@ ClusterMonitor::Heard ClusterMonitor::Judge(Call* call) {
   const peer::v1::NodeReport& report = call->report;
   const Membership::View members = membership_->Get();
   const ClusterMember* const member = members->Find(call->node);
-  if (report.cluster_id() != options_.cluster_id && member != nullptr && member->is_standby &&
+  if (report.cluster_id() != options_.cluster_id && member != nullptr &&
       member->disk == DiskId(report.disk_id())) {
-    heard.has_taken_over = true;
-    heard.status = absl::FailedPreconditionError(absl::StrCat(
-        "it has taken over as cluster ", report.cluster_id(),
-        ", so two clusters hand out the same jobs. Unless that was a mistake, stop all nodes of "
-        "this one"));
+    heard.was_recovered = true;
+    heard.status = absl::FailedPreconditionError(
+        absl::StrCat("it was recovered, and has taken over as cluster ", report.cluster_id()));
     return heard;
   }
   if (report.cluster_id() != options_.cluster_id || report.node_id() != call->node.value()) {

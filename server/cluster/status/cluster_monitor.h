@@ -49,8 +49,8 @@ class ClusterMonitor {
  public:
   // What came of asking one node.
   struct Heard {
-    absl::Status status;          // not OK: there is no report and no clock
-    bool has_taken_over = false;  // it was a standby, and now belongs to a new cluster
+    absl::Status status;         // not OK: there is no report and no clock
+    bool was_recovered = false;  // its disk now belongs to a new cluster
     peer::v1::NodeReport report;
     ClockOffset clock;
   };

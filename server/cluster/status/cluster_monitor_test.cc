@@ -233,6 +233,10 @@ TEST_F(ClusterMonitorTest, TakesNothingOfAnotherClusterOrNode) {
   report.set_cluster_id("fedcba9876543210fedcba9876543210");
   other_.Set(report);
   EXPECT_EQ(Ask().at(kOther).status.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_TRUE(Ask().at(kOther).was_recovered);
+  report.set_disk_id(report.disk_id() + 1);
+  other_.Set(report);
+  EXPECT_FALSE(Ask().at(kOther).was_recovered) << "a stranger has only the member's address";
   report.set_cluster_id(kCluster);
   report.set_node_id(3);
   other_.Set(report);

@@ -35,8 +35,8 @@ std::string Seconds(int64_t micros) {
 
 void FillMember(const ClusterMonitor::Heard& heard, v1::Member* member) {
   if (!heard.status.ok()) {
-    // For a standby that has taken over, the transport's advice would be to empty its disk.
-    if (member->problem().empty() || heard.has_taken_over ||
+    // A recovered node of 0.4.0 rejects the handshake with the advice to empty a disk.
+    if (member->problem().empty() || heard.was_recovered ||
         (member->has_standby() && !DamageOf(heard.status).empty())) {
       member->set_problem(std::string(heard.status.message()));
     }

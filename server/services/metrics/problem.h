@@ -66,6 +66,7 @@ enum class ProblemKind : uint8_t {
   kFileDamaged,
   kStartBlocked,
   kTokensDiffer,
+  kSecondCluster,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -101,6 +102,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"one_disk", Urgency::kWarning},          {"voters_split", Urgency::kWarning},
     {"standby_removed", Urgency::kNotice},    {"file_damaged", Urgency::kCritical},
     {"start_blocked", Urgency::kWarning},     {"tokens_differ", Urgency::kWarning},
+    {"second_cluster", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {
