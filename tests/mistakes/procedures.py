@@ -260,6 +260,8 @@ def read_procedures(docs: pathlib.Path) -> dict[str, Procedure]:
              *_recoveries(backups["Recover a shard"], majority), *_returns(), *_bad_ends()]
     for heading in _LEFT_OUT:
         del backups[heading]
+    # It needs iptables and systemd, so tests/docs/production_test.py follows it.
+    del members["Change all addresses at once"]
     for section in [*members.values(), *backups.values(), *disasters.values(), majority]:
         if section.unused:
             raise LookupError(f"no procedure runs {sorted(section.unused)} of {section.title}")
