@@ -123,6 +123,13 @@ async function pausesTenantEverywhere() {
   await user.click('Resume in all queues');
   await user.confirm('Resume in 3 queues');
   assert.deepEqual(await paused(), []);
+  await user.find('idle-tenant');
+  await user.click('Open it as a group that has no jobs now');
+  await user.click('Pause in all queues');
+  await user.confirm('Pause in 3 queues');
+  await user.sees('paused in 3 queues');
+  await user.click('Resume in all queues');
+  await user.confirm('Resume in 3 queues');
 }
 
 async function readsRunningLog() {

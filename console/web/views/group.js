@@ -5,8 +5,9 @@ import { ApiError } from '../lib/api.js';
 import { box, show } from '../lib/dom.js';
 import { plural } from '../lib/format.js';
 import { live } from '../lib/live.js';
+import { href } from '../lib/route.js';
 import { button } from '../parts/buttons.js';
-import { groupName, heading, note, subheading } from '../parts/elements.js';
+import { groupName, heading, link, note, subheading } from '../parts/elements.js';
 import { groupTable, jobsOf } from './groups.js';
 
 const ROWS_MAX = 100;
@@ -15,7 +16,7 @@ const NAME_BYTES_MAX = 128;
 /**
  * @param {string} name
  * @param {typeof heading} title
- * @param {string} [empty] Without this text, a group that does not exist shows nothing.
+ * @param {string} [empty] Without this text, a group that does not exist shows only a link.
  */
 function groupPanel(name, title, empty) {
   const report = box('stack');
@@ -30,8 +31,12 @@ function groupPanel(name, title, empty) {
     );
   async function draw() {
     const { groups, gaps, isComplete } = await findGroup(name);
-    if (groups.length === 0 && !empty)
-      return !isComplete && note('Not all queues could be searched for a group of this name.');
+    if (groups.length === 0 && !empty) {
+      return note(
+        !isComplete && 'Not all queues could be searched for a group of this name. ',
+        link(href('group', { name }), 'Open it as a group that has no jobs now'),
+      );
+    }
     const paused = groups.filter(({ overrides }) => overrides?.paused).length;
     const jobs = groups.reduce((sum, group) => sum + jobsOf(group), 0);
     const largest = groups.sort((a, b) => jobsOf(b) - jobsOf(a)).slice(0, ROWS_MAX);
