@@ -384,6 +384,8 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
   v1::ListJobsRequest request;
   request.set_queue(target.request.queue());
   request.set_state(state);
+  request.set_view(v1::JOB_VIEW_FULL);  // for the dedup keys
+  request.set_body_bytes_max(1);
   request.set_page_size(kItemsPerCommandMax);
   do {
     const absl::StatusOr<v1::ListJobsResponse> page = client_->Call(&JobStub::ListJobs, request);
@@ -391,6 +393,8 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
       MarkIfOriginal(job);
+      const std::optional<JobId> old_id = IdInRestoreKey(cluster_id_, job.dedup_key());
+      if (old_id && !job.dedup_key().starts_with(key_prefix_)) listed_copies_.insert(*old_id);
       listed->push_back(job.id());
     }
     request.set_page_token(page->next_page_token());
@@ -398,7 +402,8 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> QueueRestorer::HasEarlierCopy(const Target& target, JobId id) const {
+absl::StatusOr<bool> QueueRestorer::HasOtherCopy(const Target& target, JobId id) const {
+  if (listed_copies_.contains(id)) return true;
   for (uint32_t round = round_ - 1; round > 0 && target.had_jobs; --round) {
     v1::PeekRequest request;
     request.set_view(v1::JOB_VIEW_BASIC);
@@ -413,10 +418,10 @@ absl::StatusOr<bool> QueueRestorer::HasEarlierCopy(const Target& target, JobId i
   return false;
 }
 
-absl::Status QueueRestorer::MarkEarlierCopies() {
+absl::Status QueueRestorer::MarkOtherCopies() {
   for (SavedJob& job : jobs_) {
     if (job.still_there) continue;
-    ASSIGN_OR_RETURN(job.still_there, HasEarlierCopy(*job.target, job.id));
+    ASSIGN_OR_RETURN(job.still_there, HasOtherCopy(*job.target, job.id));
   }
   return absl::OkStatus();
 }
@@ -467,7 +472,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
   if (job == nullptr) return absl::OkStatus();
   if (!std::exchange(originals_marked_, true)) {
     for (const auto& [queue, target] : shard_targets_) RETURN_IF_ERROR(MarkOriginals(*target));
-    RETURN_IF_ERROR(MarkEarlierCopies());
+    RETURN_IF_ERROR(MarkOtherCopies());
     FindHeldGroups();
   }
   RETURN_IF_ERROR(AddHeldBack(id.value()));
@@ -597,7 +602,7 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
   const std::string name(lane.target);
   if (!targets_.contains(name)) RETURN_IF_ERROR(OpenTarget(name).status());
   Target& target = targets_[name];
-  ASSIGN_OR_RETURN(const bool still_there, HasEarlierCopy(target, entry.job.id));
+  ASSIGN_OR_RETURN(const bool still_there, HasOtherCopy(target, entry.job.id));
   if (still_there) {
     ++counts_.still_there;
     if (entry.batch != nullptr) entry.batch->NoteKnown();

@@ -1,7 +1,7 @@
 // Adds some queues of a backup to a running cluster, through the public API.
 //
 // Each job gets a dedup key made of its old cluster, its old id and the round, so a second run adds
-// nothing. A later round adds the job again, unless the queue still has it from an earlier one. One
+// nothing. Another round adds the job again, unless the queue still has a copy of it. One
 // request is in flight at a time, which keeps the jobs' order even across retries.
 //
 // The API cannot add a job that waits for a retry. If such a job held its group, all jobs of the
@@ -70,7 +70,7 @@ class QueueRestorer final : public BackupVisitor {
   struct Counts {
     uint64_t restored = 0;
     uint64_t restored_before = 0;  // by an earlier run of this round
-    uint64_t still_there = 0;      // the queue has the original, or an earlier round's copy
+    uint64_t still_there = 0;      // the queue has the original, or another round's copy
     uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
     uint64_t origins_lost = 0;     // restored jobs whose payload had a Provenance
     uint64_t oversized = 0;        // left out
@@ -187,9 +187,10 @@ class QueueRestorer final : public BackupVisitor {
   // Makes one call for each job that is not marked yet.
   absl::Status MarkById(const Target& target);
   void MarkIfOriginal(const v1::Job& job);
-  // Makes one call for each earlier round, unless the queue was empty.
-  absl::StatusOr<bool> HasEarlierCopy(const Target& target, JobId id) const;
-  absl::Status MarkEarlierCopies();
+  // The lists can miss a job that changes state. So for a job that they have not shown, this makes
+  // one call for each earlier round, unless the queue was empty.
+  absl::StatusOr<bool> HasOtherCopy(const Target& target, JobId id) const;
+  absl::Status MarkOtherCopies();
   // REQUIRES: the originals are marked.
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
@@ -221,6 +222,7 @@ class QueueRestorer final : public BackupVisitor {
   std::deque<RestoredBatch> batches_;
   std::map<JobId, SavedOutboxEntry> outbox_entries_;
   std::set<std::string> push_queues_;  // all in the backup
+  std::set<JobId> listed_copies_;      // the old ids of the other rounds' jobs
 
   // Of the current shard.
   std::map<QueueId, Target*> shard_targets_;

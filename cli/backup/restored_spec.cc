@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/duration.h"
 #include "queue/model/job.h"
 #include "queue/model/queue_options.h"
@@ -68,6 +72,15 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
 std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round) {
   return absl::StrCat(kRestoreKeyPrefix, std::string(cluster_id),
                       round == 1 ? "" : absl::StrCat("/", round), ":");
+}
+
+std::optional<JobId> IdInRestoreKey(std::string_view cluster_id, std::string_view key) {
+  const std::vector<std::string> parts = absl::StrSplit(std::string(key), ':');
+  uint64_t id = 0;
+  const bool matches = parts.size() == 3 && key.starts_with(kRestoreKeyPrefix) &&
+                       parts[1].substr(0, parts[1].find('/')) == cluster_id &&
+                       absl::SimpleAtoi(parts[2], &id);
+  return matches ? std::optional(JobId(id)) : std::nullopt;
 }
 
 void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec) {

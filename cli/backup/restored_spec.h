@@ -6,6 +6,7 @@
 #define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,8 @@ v1::JobSpec SpecOfPayload(const PayloadView& payload);
 v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
 // The start of the dedup keys that one round of restores gives to the jobs of a cluster's backups.
 std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round);
+// The old id of a job with such a key, from any round. nullopt for any other key.
+std::optional<JobId> IdInRestoreKey(std::string_view cluster_id, std::string_view key);
 // Replaces the job's dedup key with one that keeps its round from adding it again. `name`
 // stands for the job in the cluster that was backed up.
 void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec);

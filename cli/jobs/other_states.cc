@@ -58,13 +58,15 @@ void SayIfOtherStatesMatch(CliContext* context, const v1::ListJobsRequest& selec
     const std::string count = CountInOtherState(selection, state, jobs, &context->client());
     if (count.empty()) continue;
     parts.push_back(absl::StrCat(count, " ", StateText(state)));
-    if (state == v1::JOB_STATE_BURIED) advice = ". Without it, jobs delete takes the buried ones";
+    if (state == v1::JOB_STATE_BURIED)
+      advice = ". Without --state, jobs delete deletes the buried ones";
   }
   if (parts.empty()) return;
   std::fflush(stdout);
-  std::fprintf(stderr,
-               "holdfast: these are only the ready jobs. Also matching: %s. Use --state%s\n",
-               absl::StrJoin(parts, ", ").c_str(), advice);
+  std::fprintf(
+      stderr,
+      "holdfast: these are only the ready jobs. Also matching: %s. To see them, use --state%s\n",
+      absl::StrJoin(parts, ", ").c_str(), advice);
 }
 
 }  // namespace holdfast

@@ -17,15 +17,22 @@
 namespace holdfast {
 namespace {
 
+constexpr int kListedQueuesOfWorkerMax = 32;  // manage.proto
+
 // A queue without options disappears soon after it is drained, although it is still in use.
 void AddQueuesOfWorkers(Client* client, std::set<std::string>* names) {
   manage::v1::ListWorkersRequest request;
   request.set_limit(1000);
   const auto list = client->Call<manage::v1::ListWorkersResponse>(
       "/holdfast.manage.v1.Manage/ListWorkers", request);
-  if (!list.ok() || list->truncated() || !list->unreachable_node_ids().empty()) {
-    std::fputs("holdfast: not all workers could be listed, so an idle queue may be left out\n",
-               stderr);
+  const auto may_have_more = [](const manage::v1::Worker& worker) {
+    return worker.queues_size() >= kListedQueuesOfWorkerMax;
+  };
+  if (!list.ok() || list->truncated() || !list->unreachable_node_ids().empty() ||
+      std::ranges::any_of(list->workers(), may_have_more)) {
+    std::fputs(
+        "holdfast: the workers' queues could not all be listed, so an idle one may be left out\n",
+        stderr);
   }
   if (!list.ok()) return;
   for (const manage::v1::Worker& worker : list->workers()) {

@@ -307,6 +307,12 @@ class Queues(Case):
                                  {added: 4, "still_there": 2})
             self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
 
+    def test_a_lower_round_does_not_double_the_jobs_of_a_higher_one(self) -> None:
+        self.lab.back_up(self.source(), "backup")
+        new = self.lab.start("new", "--shards", "1").wait_ready()
+        self.assertEqual(self.restore(new, "mail", "--round", "2"), {"restored": 6})
+        self.assertEqual(self.restore(new, "mail"), {"still_there": 6})
+
     def test_job_that_changes_state_during_the_restore_is_not_doubled(self) -> None:
         server = self.lab.start("source", "--shards", "1").wait_ready()
         server.enqueue("mail", {"body": b"lost"}, {"body": b"running"})

@@ -13,6 +13,7 @@ import { notify } from '../parts/notices.js';
 const CALLS_MAX = 100;
 const GROUPS_MAX = 1_000;
 const PAGE_MAX = 1_000;
+const LISTED_MAX = 32; // of one worker's queues
 const PARALLEL_CALLS = 4;
 const NAMES_LENGTH_MAX = 600;
 
@@ -58,9 +59,11 @@ async function findQueues() {
   }
   // A worker's queue in an unavailable shard would only hold up the others.
   if (page_token || !isComplete) return { names, isComplete: false };
-  const list = await call('Manage/ListWorkers', { limit: PAGE_MAX });
+  const list = await call('Manage/ListWorkers', { limit: PAGE_MAX }).catch(() => undefined);
+  if (!list) return { names, isComplete: false };
   for (const name of list.workers.flatMap(({ queues }) => queues)) names.add(name);
-  return { names, isComplete: !list.truncated && list.unreachable_node_ids.length === 0 };
+  const isCut = list.truncated || list.workers.some(({ queues }) => queues.length >= LISTED_MAX);
+  return { names, isComplete: !isCut && list.unreachable_node_ids.length === 0 };
 }
 
 /**

@@ -59,7 +59,7 @@ class QueueFormsTest(HabitsCase):
         self.cli("enqueue", "mail", "x", "--group", "c")
         for command in "list", "count":
             for flags, others in (("", "1 delayed, 3 buried"), ("--format json", "1 delayed, 3 b"),
-                                  ("--group a", "2 buried. .*jobs delete takes the buried")):
+                                  ("--group a", "2 buried. .*delete deletes the buried")):
                 self.assertRegex(self.error(f"jobs {command} mail {flags}", 0), f": {others}")
             for flags in "--group c", "--state ready", "--state buried":
                 self.assertEqual(self.error(f"jobs {command} mail {flags}", 0), "")
