@@ -144,8 +144,8 @@ void CliContext::Fail(const absl::Status& status) {
   }
   // A node that waits for a slow commit does not respond in time either.
   if (reason.empty() && !IsForeign(status) && absl::IsDeadlineExceeded(status)) {
-    std::fprintf(stderr, "holdfast: if a node runs there, look for a slow disk or overload: %s\n",
-                 Pastable("holdfast problems").c_str());
+    std::fprintf(stderr, "holdfast: if a node runs at %s, look for a slow disk or overload: %s\n",
+                 Printable(endpoint_).c_str(), Pastable("holdfast problems").c_str());
   }
   if (absl::IsUnauthenticated(status)) {
     std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");

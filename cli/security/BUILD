@@ -15,6 +15,7 @@ holdfast_package(
         "//base:monotonic_time",
         "//base:private_files",
         "//cli",
+        "//proto/holdfast/placement/v1:placement",
         "//proto/holdfast/v1",
         "//queue",
         "//server/auth",

@@ -13,6 +13,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "cli/cluster/cluster_health.h"
+#include "proto/holdfast/placement/v1/placement.pb.h"
 #include "queue/model/feature_level.h"
 #include "server/auth/calendar.h"
 
@@ -79,9 +80,18 @@ void PrintClusterVerdicts(const std::vector<ClusterVerdict>& verdicts, CliContex
   if (context->json()) context->PrintJson(json);
 }
 
+// For this call, the nodes read the files of their next start. A status then has their findings.
+void RequestFileCheck(Client* client) {
+  client
+      ->Call<placement::v1::PlacementView>("/holdfast.placement.v1.Placement/GetPlacement",
+                                           placement::v1::GetPlacementRequest())
+      .IgnoreError();
+}
+
 void RunClusterCheck(absl::Duration wait, CliContext* context) {
   const MonotonicTime deadline = MonotonicTime::Now() + wait;
   for (;;) {
+    RequestFileCheck(&context->client());
     const auto view =
         context->client().Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
     const bool is_last = MonotonicTime::Now() >= deadline || context->exit_code() != kExitOk;

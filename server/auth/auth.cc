@@ -74,14 +74,19 @@ struct Auth::Parts {
   std::vector<std::string> expiry_findings ABSL_GUARDED_BY(mutex);
 };
 
-absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
-  const AuthOptions& settings = options.settings;
+absl::Status Auth::CheckSettings(const AuthOptions& settings) {
   // Providers sign the JWTs of all their customers and applications with the same keys.
   if ((!settings.jwt_keys.empty() || settings.discovers_jwt_keys()) &&
       (settings.jwt_issuer.empty() || settings.jwt_audience.empty())) {
     return absl::InvalidArgumentError(
         "JWTs need --jwt-issuer and a --jwt-audience that is not empty");
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
+  const AuthOptions& settings = options.settings;
+  RETURN_IF_ERROR(CheckSettings(settings));
   RETURN_IF_ERROR(AuditLog::CheckFile(settings.audit_log));
   std::unique_ptr<Auth> auth(new Auth(std::move(options)));
   RETURN_IF_ERROR(auth->parts_->jwts.Reload(MonotonicTime::Now()));

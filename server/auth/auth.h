@@ -47,6 +47,8 @@ class Auth {
 
   // Errors: the JWT settings, token files or audit log are unusable, as the message says.
   static absl::StatusOr<std::unique_ptr<Auth>> Create(Options options);
+  // The checks of Create that read no file.
+  static absl::Status CheckSettings(const AuthOptions& settings);
   ~Auth();
 
   // Call them after the engine has started, and before it stops.

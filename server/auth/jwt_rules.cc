@@ -90,15 +90,18 @@ absl::StatusOr<JwtRules> JwtRules::Read(const std::string& path) {
     return absl::InvalidArgumentError(absl::StrCat("could not use --jwt-rules ", Printable(path),
                                                    ": ", rules.status().message()));
   }
+  return rules;
+}
+
+void JwtRules::LogEditableClaims() const {
   for (const char* claim :
        {"email", "name", "given_name", "family_name", "nickname", "preferred_username"}) {
-    if (!rules->by_claim_.contains(claim)) continue;
+    if (!by_claim_.contains(claim)) continue;
     LogEvent(Severity::kWarning, "jwt_claim_editable",
              absl::StrCat("--jwt-rules matches the claim ", claim,
                           ". If users can edit it, they can grant themselves permissions. Match "
                           "sub, a role or a group instead"));
   }
-  return rules;
 }
 
 std::set<std::string> JwtRules::Grants(const ValuesOfClaim& values_of) const {

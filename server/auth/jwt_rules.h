@@ -31,6 +31,8 @@ class JwtRules {
   // Errors: INVALID_ARGUMENT, with the flag and the file.
   static absl::StatusOr<JwtRules> Read(const std::string& path);
 
+  // Warns of rules on claims that users can often change themselves.
+  void LogEditableClaims() const;
   // The permissions of all rules that match.
   std::set<std::string> Grants(const ValuesOfClaim& values_of) const;
 

@@ -76,6 +76,14 @@ void RefuseCall(rpc::Call* call, const FieldError& error) {
   call->Finish(FailureOf(error).ToGrpc());
 }
 
+void AddStartObstacle(const peer::v1::NodeReport& report,
+                      std::map<NodeId, std::string>* obstacles) {
+  for (const v1::Finding& finding : report.status().findings()) {
+    if (finding.kind() == "start_blocked")
+      (*obstacles)[NodeId(report.node_id())] = finding.message();
+  }
+}
+
 }  // namespace
 
 ClusterService::ClusterService(const Parts& parts)
@@ -160,36 +168,27 @@ void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
       if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
     });
   }
-  CollectReports(
-      [this, inquiry](const peer::v1::NodeReport& own, const ClusterMonitor::Reports& others) {
-        inquiry->own = own;
-        inquiry->others = others;
-        if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
-      });
-}
-
-void ClusterService::CollectReports(Reported done) const {
-  parts_.reporter->CheckFilesAndTell([this, done = std::move(done)](peer::v1::NodeReport own) {
-    parts_.monitor->Ask(
-        [done, own = std::move(own)](const ClusterMonitor::Reports& others) { done(own, others); },
-        ClusterMonitor::Files::kCheck);
+  // It checks no files, because the lags compare reports that must be taken at the same time.
+  parts_.reporter->Tell([this, inquiry](peer::v1::NodeReport report) {
+    inquiry->own = std::move(report);
+    parts_.monitor->Ask([this, inquiry](const ClusterMonitor::Reports& others) {
+      inquiry->others = others;
+      if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
+    });
   });
 }
 
 void ClusterService::AskStartObstacles(
     std::function<void(std::map<NodeId, std::string>)> done) const {
-  CollectReports([done = std::move(done)](const peer::v1::NodeReport& own,
-                                          const ClusterMonitor::Reports& others) {
-    std::map<NodeId, std::string> obstacles;
-    const auto add = [&obstacles](const peer::v1::NodeReport& report) {
-      for (const v1::Finding& finding : report.status().findings()) {
-        if (finding.kind() != "start_blocked") continue;
-        obstacles[NodeId(report.node_id())] = finding.message();
-      }
-    };
-    add(own);
-    for (const auto& [node, heard] : others) add(heard.report);
-    done(std::move(obstacles));
+  parts_.reporter->CheckFilesAndTell([this, done = std::move(done)](peer::v1::NodeReport own) {
+    parts_.monitor->Ask(
+        [done, own = std::move(own)](const ClusterMonitor::Reports& others) {
+          std::map<NodeId, std::string> obstacles;
+          AddStartObstacle(own, &obstacles);
+          for (const auto& [node, heard] : others) AddStartObstacle(heard.report, &obstacles);
+          done(std::move(obstacles));
+        },
+        ClusterMonitor::Files::kCheck);
   });
 }
 

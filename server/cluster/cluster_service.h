@@ -51,8 +51,6 @@ class ClusterService final : public rpc::Service {
  private:
   struct Inquiry;
 
-  using Reported = std::function<void(const peer::v1::NodeReport&, const ClusterMonitor::Reports&)>;
-  void CollectReports(Reported done) const;
   void Answer(const Inquiry& inquiry) const;
   void Change(rpc::Call* call, const MemberChange& change, v1::ClusterView* response);
   void Fill(const MembersView& members, v1::ClusterView* out) const;

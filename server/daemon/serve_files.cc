@@ -1,5 +1,7 @@
 #include "server/daemon/serve_files.h"
 
+#include <unistd.h>
+
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -18,13 +20,20 @@
 namespace holdfast {
 namespace {
 
+// It creates no file, and opens no pipe, whose reader would see the end.
+absl::Status CheckAuditLogOpens(const std::string& path) {
+  std::error_code ignored;
+  if (path.empty() || std::filesystem::is_other(path, ignored)) return absl::OkStatus();
+  const std::filesystem::path folder = std::filesystem::absolute(path, ignored).parent_path();
+  const bool can_be_created =
+      !std::filesystem::exists(path, ignored) && access(folder.c_str(), W_OK | X_OK) == 0;
+  return can_be_created ? absl::OkStatus() : auth::AuditLog::CheckFile(path);
+}
+
 absl::Status CheckFilesOfNextStart(const ServeConfig& next) {
   ServedProcess process;
   RETURN_IF_ERROR(ReadServeFiles(next, &process));
-  // The reader of a pipe would see its end when the check closes it.
-  if (std::error_code ignored; !std::filesystem::is_other(next.audit_log, ignored)) {
-    RETURN_IF_ERROR(auth::AuditLog::CheckFile(next.audit_log));
-  }
+  RETURN_IF_ERROR(CheckAuditLogOpens(next.audit_log));
   return CheckDataDirReopens(next, *process.tls);
 }
 

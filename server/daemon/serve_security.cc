@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "server/auth/auth.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/jwt_callers.h"
 #include "server/auth/jwt_rules.h"
@@ -126,11 +127,13 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
       return absl::InvalidArgumentError(
           absl::StrCat("could not use --jwt-keys: ", status.message()));
   }
+  RETURN_IF_ERROR(auth::Auth::CheckSettings(settings));
   return auth::TokenFiles(config.tokens_dir).Load();
 }
 
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
   ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
+  if (settings.jwt_rules != nullptr) settings.jwt_rules->LogEditableClaims();
   settings.mode =
       RequiresTokens(*member->data.security) ? auth::Mode::kRequired : auth::Mode::kOptional;
   auth::Auth::Options options = {.settings = settings,

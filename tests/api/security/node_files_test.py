@@ -93,6 +93,7 @@ class NodeFiles(unittest.TestCase):
                 (own / "conf", f"\nmax-connections = {PASSWORD}\n", "conf', line 2 are not valid"),
                 (own / "conf", "push-ca = /missing.pem\n", "--push-ca"),
                 (own / "tokens/admin.token", "short", "admin.token"),
+                (own / "conf", "jwt-issuer = https://id.test\njwt-audience =\n", "audience"),
                 (own / "sqs.key", None, "sqs.key"),
                 (own / "logs", None, "audit log"),
                 (self.folder / "certs/node-2.key", "x", "node-2.key"),
@@ -103,7 +104,9 @@ class NodeFiles(unittest.TestCase):
                 why = self.obstacle(2)
                 self.assertIn(cause, why)
                 self.assertNotIn(PASSWORD, why)
-        self.assertEqual(self.obstacle(2), "")
+        with replaced(own / "conf", f"audit-log = {own}/logs/next\n"):
+            self.assertEqual(self.obstacle(2), "")
+        self.assertFalse((own / "logs/next").exists())
 
     def test_check_notices_an_unusable_file_of_the_node_that_it_asks(self) -> None:
         with replaced(self.folder / "1/conf", "no-such-setting = 1\n"):
