@@ -42,12 +42,13 @@ std::optional<Refusal> CheckCluster(const Identity& speaker, const PeerIdentity&
   if (speaker.cluster_id() != self.cluster_id) {
     return Refusal{
         peer::v1::REFUSAL_REASON_WRONG_CLUSTER,
-        absl::StrCat(who, " belongs to cluster ", speaker.cluster_id(), ", but node ",
-                     self.node.value(), " at ", self.address, " belongs to cluster ",
-                     self.cluster_id,
-                     ": correct the address that leads to the wrong node. If one cluster was "
-                     "recovered or restored from the other, stop one of them. ",
-                     kKeepBothDirectories)};
+        absl::StrCat(
+            who, " belongs to cluster ", speaker.cluster_id(), ", but node ", self.node.value(),
+            " at ", self.address, " belongs to cluster ", self.cluster_id,
+            ": correct the address that leads to the wrong node. To move a node to "
+            "another cluster, start it on a new data directory with --join. If one cluster was "
+            "recovered or restored from the other, stop one of them. ",
+            kKeepBothDirectories)};
   }
   if (speaker.shards() != self.shards) {
     return Refusal{peer::v1::REFUSAL_REASON_WRONG_SHARDS,

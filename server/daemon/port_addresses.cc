@@ -49,7 +49,9 @@ absl::Status AwaitPortNames(const PortAddresses& addresses, StopReasons* reasons
     while (!MachineNameIn(address).empty()) {
       const absl::Status status = ResolveListenAddress(address).status();
       if (status.ok()) break;
-      notice.WaitFor(absl::StrCat(status.message(), ". Waiting until the name can be resolved"));
+      notice.WaitFor(absl::StrCat(
+          status.message(),
+          ". Waiting until the name can be resolved. Check its spelling, and the name server"));
       if (reasons->WaitFor(kResolveOwnNameEvery)) {
         return absl::CancelledError("asked to stop while it waited for its name");
       }
@@ -95,8 +97,8 @@ std::string HandleLoopbackName(const ServeConfig& config, const MembersView& mem
   if (name.empty()) return "";
   const std::vector<std::string> found =
       ResolveListenAddress(addresses->grpc).value_or(std::vector<std::string>());
-  const auto loopback = std::ranges::find_if(found, IsForLoopback);
-  if (loopback == found.end()) return "";
+  // The gRPC port listens on each address of its name.
+  if (found.empty() || !std::ranges::all_of(found, IsForLoopback)) return "";
   const PlaceAmongMembers place = PlaceOfListener(addresses->grpc, config, members);
   // A proxy forwards to this node, or the whole cluster is on this machine.
   if (!place.others.empty() &&
@@ -104,9 +106,9 @@ std::string HandleLoopbackName(const ServeConfig& config, const MembersView& mem
     return "";
   }
   const std::string cause = absl::StrCat("the name ", name, " leads to the loopback address ",
-                                         loopback->substr(0, loopback->rfind(':')));
-  if (place.is_member_address && config.auth == "required" &&
-      tls.mode(kGrpcTls) == TlsMode::kRequire) {
+                                         found[0].substr(0, found[0].rfind(':')));
+  const bool is_secured = config.auth == "required" && tls.mode(kGrpcTls) == TlsMode::kRequire;
+  if (place.is_member_address && is_secured) {
     for (const auto& [listener, address] :
          {std::pair(kGrpcTls, &addresses->grpc), std::pair(kHttpTls, &addresses->http),
           std::pair(kBeanstalkTls, &addresses->beanstalk), std::pair(kSqsTls, &addresses->sqs)}) {
@@ -115,11 +117,10 @@ std::string HandleLoopbackName(const ServeConfig& config, const MembersView& mem
     }
     return cause + ", so the ports with this name that require TLS listen on all interfaces";
   }
-  // The gRPC port listens on each address of its name.
-  if (!std::ranges::all_of(found, IsForLoopback)) return "";
   std::string warning = absl::StrCat(
-      cause, ", so other machines cannot reach this node. If they should, map the name to this ",
-      "machine's network address in /etc/hosts, and restart the node");
+      cause, ", so other machines cannot reach this node. If they should, ",
+      is_secured ? "" : "first require TLS and tokens (docs/security.md). Then ",
+      "map the name to this machine's network address in /etc/hosts, and restart the node");
   if (!place.others.empty()) addresses->warning = warning;
   return warning;
 }

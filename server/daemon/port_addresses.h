@@ -6,7 +6,7 @@
 //   the settings require TLS and tokens   the ports with that name listen on all interfaces
 //   otherwise                             they stay on loopback, and the node reports the cause
 //
-// Nothing changes for a cluster whose members are all on loopback, or for a port without TLS.
+// Nothing changes for a cluster whose other members are all on loopback, or for a port without TLS.
 //
 // Thread-safety: from the main thread.
 

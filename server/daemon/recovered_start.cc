@@ -38,7 +38,9 @@ constexpr char kRecoveredStartState[] = "the recovered node is starting: see its
 constexpr char kJoinRivalAdvice[] =
     "It is safer to use that cluster, and to add this machine to it with a new data directory";
 constexpr char kStopOldClusterAdvice[] =
-    "It is safer to stop the nodes of the old cluster, and then to start this node again";
+    "If clients have kept using the old cluster, it has the newer jobs, so use it, and add this "
+    "machine to it with a new data directory. Otherwise, stop the nodes of the old cluster, keep "
+    "their directories, and start this node again";
 
 struct RecoveredStartPort {
   explicit RecoveredStartPort(const Identity& self) : reporter(self, {}, kRecoveredStartState) {}
@@ -48,11 +50,11 @@ struct RecoveredStartPort {
 };
 
 absl::Status RefuseRecoveredStart(const std::string& fact, const std::string& advice) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this recovered node does not start, because ", fact,
-      ". Keep its data directory, which has the only copy of any job that it has "
-      "accepted since its recovery. A repeat of the recovery with --force starts it anyway. ",
-      advice));
+  return absl::FailedPreconditionError(
+      absl::StrCat("this recovered node does not start, because ", fact,
+                   ". Keep its data directory, which has the only copy of any job that it has "
+                   "accepted since its recovery. ",
+                   advice, ". To start it anyway, repeat the recovery with --force"));
 }
 
 std::string CommandToAddFence(const ServeConfig& config) {
