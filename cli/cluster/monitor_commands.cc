@@ -111,6 +111,7 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
   if (!response.has_value()) return;
   nlohmann::json list = nlohmann::json::array();
   std::vector<TableRow> rows = {{"JOBS", "QUEUE", "STATE", "GROUP", "LAST", "EXAMPLE", "ERROR"}};
+  bool has_letters = false;
   for (const manage::v1::FailureGroup& group : response->groups()) {
     const v1::JobFilter& filter = group.filter();
     list.push_back(
@@ -123,12 +124,22 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
          {"last_time", TimeText(group.last_time())},
          {"example_job_id", group.example_job_id()},
          {"filter", {{"error_group", filter.error_group()}, {"bound", filter.bound()}}}});
+    std::string error = CellOrDash(ErrorText(group.type(), group.pattern()));
+    if (!group.origin_queue().empty()) {
+      list.back()["origin_queue"] = group.origin_queue();
+      absl::StrAppend(&error, " (dead letters from ", Printable(group.origin_queue()), ")");
+      has_letters = true;
+    }
     rows.push_back({absl::StrCat(group.jobs()), Printable(group.queue()), StateText(group.state()),
                     Printable(filter.error_group()), TimeText(group.last_time()),
-                    absl::StrCat(group.example_job_id()),
-                    CellOrDash(ErrorText(group.type(), group.pattern()))});
+                    absl::StrCat(group.example_job_id()), error});
   }
   PrintMonitorList(context, list, rows, "no failed jobs\n");
+  if (has_letters) {
+    NoteOmission(
+        "to run a group of dead letters again: "
+        "holdfast jobs move --queue QUEUE --to-origin --match group=GROUP");
+  }
   if (!response->next_page_token().empty()) {
     NoteOmission(absl::StrCat("examined ", response->scanned_jobs(), " of ", response->total_jobs(),
                               " jobs: see --scan-limit"));
@@ -138,7 +149,9 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
   }
   if (response->omitted_queues() > 0) {
     NoteOmission(
-        absl::StrCat(response->omitted_queues(), " more queues have failures: use --queue"));
+        arguments.queue.empty()
+            ? absl::StrCat(response->omitted_queues(), " more queues have failures: use --queue")
+            : "the dead letter queue could not be read, so its jobs are missing");
   }
   if (!arguments.queue.empty()) return;
   // The node knows of no failures in a shard that it cannot read.

@@ -1,5 +1,6 @@
 #include "cli/jobs/why_output.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
@@ -39,9 +40,17 @@ std::string PrintableCommand(const std::string& command) {
   return text;
 }
 
+// True if the end of the wait brings only an attempt, which may well fail like the last.
+bool EndsInRetry(const manage::v1::WaitCause& cause, const manage::v1::WhyResponse& answer) {
+  if (cause.kind() == "backoff" || cause.kind() == "group_retry") return true;
+  return cause.kind() == "delay" && std::ranges::any_of(answer.causes(), [](const auto& other) {
+           return other.kind() == "subscriber_failing" || other.kind() == "subscriber_down";
+         });
+}
+
 // The lines below a cause, or "".
 std::string OutlookLines(const manage::v1::WaitCause& cause,
-                         const google::protobuf::Timestamp& now) {
+                         const manage::v1::WhyResponse& answer) {
   // Nodes before 0.4.0 set neither `advised` nor `cost`.
   std::string command =
       cause.advised() || cause.needs_action() ? PrintableCommand(cause.command()) : "";
@@ -50,10 +59,12 @@ std::string OutlookLines(const manage::v1::WaitCause& cause,
   const char* const lead = cause.kind() == "batch_open" ? "If it has all its jobs: " : "To go on: ";
   if (cause.needs_action()) return command.empty() ? "" : lead + command + "\n";
   if (!cause.has_until() && command.empty()) return "";
-  const std::string outlook =
-      cause.has_until() ? absl::StrCat("This ends by itself in ", RoughSpanText(now, cause.until()),
-                                       ", at ", TimeText(cause.until()), ".")
-                        : "This may end by itself.";
+  const char* const end =
+      EndsInRetry(cause, answer) ? "The next attempt is due in " : "This ends by itself in ";
+  const std::string outlook = cause.has_until()
+                                  ? absl::StrCat(end, RoughSpanText(answer.time(), cause.until()),
+                                                 ", at ", TimeText(cause.until()), ".")
+                                  : "This may end by itself.";
   return absl::StrCat(outlook, command.empty() ? "" : " To cut it short: ", command, "\n");
 }
 
@@ -97,7 +108,7 @@ std::string WhyText(const manage::v1::WhyResponse& answer) {
   for (const manage::v1::WaitCause& cause : answer.causes()) {
     absl::StrAppend(&text, opening, Printable(cause.message()));
     if (cause.has_since()) text += " (for " + RoughSpanText(cause.since(), answer.time()) + ")";
-    text += ".\n" + OutlookLines(cause, answer.time());
+    text += ".\n" + OutlookLines(cause, answer);
     opening = "Also, ";
   }
   return text;

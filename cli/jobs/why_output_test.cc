@@ -49,6 +49,21 @@ TEST(WhyText, OffersAShortcutOnlyIfItIsAdvisedAndWithItsCost) {
             "Also, a worker has put the queue on hold.\n");
 }
 
+TEST(WhyText, DoesNotPromiseThatARetryEndsTheWait) {
+  manage::v1::WhyResponse answer = AnswerAboutJob();
+  auto* const delay = AddWaitCause("x", &answer);
+  delay->mutable_until()->set_seconds(kWhyNowSeconds + 2);
+  const auto is_retry = [&answer] {
+    return WhyText(answer).find("The next attempt is due in 2 s") != std::string::npos;
+  };
+  delay->set_kind("backoff");
+  EXPECT_TRUE(is_retry());
+  delay->set_kind("delay");
+  EXPECT_FALSE(is_retry());
+  AddWaitCause("y", &answer)->set_kind("subscriber_failing");
+  EXPECT_TRUE(is_retry());
+}
+
 TEST(WhyText, RoundsSpansDown) {
   const std::pair<int64_t, const char*> kSpans[] = {
       {-5, "less than 1 s"}, {0, "less than 1 s"}, {119, "119 s"},    {120, "2 min"},

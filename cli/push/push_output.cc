@@ -62,6 +62,8 @@ void AppendPushActivityLines(std::string* out, const std::string& queue,
   }
   if (activity.has_down_time()) {
     AppendPushLine(out, "  down", absl::StrCat("since ", TimeText(activity.down_time()), reason));
+  } else if (!activity.has_hold_end_time()) {
+    AppendPushLine(out, "  failing", activity.reason());
   }
 }
 
@@ -90,6 +92,13 @@ void AppendBacklogLine(std::string* out, const std::string& subscriber,
                       absl::FormatDuration(absl::Seconds(backlog.lag().seconds())));
     }
     AppendPushLine(out, "  backlog", text);
+    if (const uint64_t missed = backlog.missed_jobs(); missed > 0) {
+      AppendPushLine(
+          out, "  missed",
+          absl::StrCat(progress.estimated() ? "about " : "", missed, missed == 1 ? " job" : " jobs",
+                       " that other subscribers have yet to receive (", backlog.missed_reason(),
+                       ")"));
+    }
   }
 }
 
@@ -159,6 +168,9 @@ nlohmann::json PushProgressJson(const push::v1::PushProgress& progress) {
     out["backlogs"].push_back({{"subscriber", backlog.subscriber()},
                                {"jobs", backlog.jobs()},
                                {"lag", SpanText(backlog.lag())}});
+    if (backlog.missed_jobs() == 0) continue;
+    out["backlogs"].back()["missed_jobs"] = backlog.missed_jobs();
+    out["backlogs"].back()["missed_reason"] = backlog.missed_reason();
   }
   return out;
 }

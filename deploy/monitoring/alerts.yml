@@ -309,6 +309,7 @@ groups:
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
           unless on (job, namespace, queue) holdfast_queue_held == 1
           unless on (job, namespace, queue) holdfast_queue_waits_for_groups == 1
+          unless on (job, namespace, queue) holdfast_queue_holds_dead_letters == 1
           unless on (job, namespace, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
@@ -362,7 +363,8 @@ groups:
           summary: "A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}."
           description: >-
             Run `holdfast why '{{ $labels.queue }}'`. The workers may be too slow or the rate limit too low. The job may also
-            be waiting for its group, or behind more urgent jobs.
+            be waiting for its group, or behind more urgent jobs. In a dead letter queue, `holdfast failures` shows
+            why the jobs failed.
 
       - alert: HoldfastQueueGrowing
         expr: |
@@ -539,6 +541,16 @@ groups:
           description: >-
             Run `holdfast why '{{ $labels.queue }}'`. The subscriber may be slow, down or on hold. The queue's concurrency or
             its adaptive pace may also hold the jobs back.
+
+      - alert: HoldfastSubscriberFailing
+        expr: max by (job, namespace) (holdfast_problems{kind="subscriber_failing"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A subscriber of {{ $labels.job }} fails its requests, or has missed jobs."
+          description: >-
+            `holdfast problems` names the subscriber and its last error. Fix the receiver, and then retry the
+            failed jobs. Subscribers that already have a job do not get it again.
 
       - alert: HoldfastWorkerOnTopic
         expr: max by (job, namespace) (holdfast_problems{kind="worker_on_topic"}) > 0

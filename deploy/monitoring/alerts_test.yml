@@ -372,6 +372,20 @@ tests:
           - {labels: '{job="bad-old",alertname="HoldfastWorkersTooOld"}', value: 1}
           - {labels: '{job="bad-workflow",alertname="HoldfastWorkflowStranded"}', value: 1}
 
+  # Dead letters are late, which is a warning, but miss no worker.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="dead"}', values: '1000x60'}
+      - {series: 'holdfast_queue_holds_dead_letters{queue="dead"}', values: '1x60'}
+      - {series: 'holdfast_problems{job="bad",kind="subscriber_failing"}', values: '1x60'}
+      - {series: 'holdfast_problems{job="good",kind="subscriber_failing"}', values: '0x40 1x20'}
+    promql_expr_test:
+      - expr: sum by (job, queue, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{queue="dead",alertname="HoldfastQueueLate"}', value: 1}
+          - {labels: '{job="bad",alertname="HoldfastSubscriberFailing"}', value: 1}
+
   # Expiries count as deletions, but do not show a worker.
   - interval: 1m
     input_series:

@@ -32,7 +32,10 @@ namespace {
 
 constexpr uint8_t kBoundVersion = 1;
 constexpr uint8_t kFencedBoundVersion = 2;  // the same fields; see FenceOlderVersions
+constexpr uint8_t kLetterBoundVersion = 3;  // likewise
 constexpr char kErrorGroupPrefix[] = "g";
+constexpr char kLetterGroupPrefix[] = "x";
+constexpr char kPatternOfExpiry[] = "its time to live ended";
 constexpr size_t kFilterTextBytesMax = 1024;
 constexpr size_t kFilterAttributeBytesMax = 4096;
 constexpr size_t kErrorPatternBytes = 200;
@@ -53,7 +56,7 @@ Violation ParseBound(const std::string& text, std::string_view queue, JobBound* 
   reader.Fixed32(&tag);
   reader.Varint(&last_job);
   reader.Varint(&micros);
-  const bool is_known = version == kBoundVersion || version == kFencedBoundVersion;
+  const bool is_known = version >= kBoundVersion && version <= kLetterBoundVersion;
   if (!decoded || !reader.Done() || !is_known || tag != BoundQueueTag(queue)) {
     return MakeViolation("filter.bound", "was not returned by a list of this queue");
   }
@@ -146,17 +149,22 @@ std::string PatternOfError(std::string_view whole, StatusCodes codes) {
 }
 
 std::string HashOfErrorGroup(const ErrorGroup& group) {
-  const std::string text = absl::StrCat(group.type, "\n", group.pattern);
+  std::string text = absl::StrCat(group.type, "\n", group.pattern);
+  if (!group.origin.empty()) absl::StrAppend(&text, "\n", group.origin);
   return absl::StrCat(absl::Hex(XXH3_64bits(text.data(), text.size()), absl::kZeroPad16));
 }
 
 ErrorGroup GroupOfError(const JobView& view, StatusCodes codes) {
-  if (view.job.buried_reason == BuriedReason::kExpired) return {"", "its time to live ended"};
+  if (view.job.buried_reason == BuriedReason::kExpired) return {"", kPatternOfExpiry};
   if (view.failures.empty()) return {};
   return {view.failures.back().type, PatternOfError(FailureMessageOf(view.failures.back()), codes)};
 }
 
 bool IsInErrorGroup(const JobView& view, const std::string& id) {
+  if (id.starts_with(kLetterGroupPrefix)) {
+    const std::optional<ErrorGroup> group = ErrorGroupOfLetter(view);
+    return group.has_value() && group->Id() == id;
+  }
   if (id.starts_with(kErrorGroupPrefix)) return ErrorGroupOf(view).Id() == id;
   return HashOfErrorGroup(GroupOfError(view, StatusCodes::kIgnored)) == id;
 }
@@ -179,11 +187,12 @@ std::string SelectorText(const FollowUpSelector& selector) {
 
 void FenceOlderVersions(v1::JobFilter* filter) {
   std::string bytes;
-  if (!filter->error_group().starts_with(kErrorGroupPrefix) ||
+  const bool of_letters = filter->error_group().starts_with(kLetterGroupPrefix);
+  if (!(of_letters || filter->error_group().starts_with(kErrorGroupPrefix)) ||
       !absl::WebSafeBase64Unescape(filter->bound(), &bytes) || bytes.empty()) {
     return;
   }
-  bytes[0] = static_cast<char>(kFencedBoundVersion);
+  bytes[0] = static_cast<char>(of_letters ? kLetterBoundVersion : kFencedBoundVersion);
   filter->set_bound(absl::WebSafeBase64Escape(bytes));
 }
 
@@ -191,9 +200,23 @@ std::string ErrorPattern(std::string_view message) {
   return PatternOfError(message, StatusCodes::kKept);
 }
 
-std::string ErrorGroup::Id() const { return kErrorGroupPrefix + HashOfErrorGroup(*this); }
+std::string ErrorGroup::Id() const {
+  return (origin.empty() ? kErrorGroupPrefix : kLetterGroupPrefix) + HashOfErrorGroup(*this);
+}
 
 ErrorGroup ErrorGroupOf(const JobView& view) { return GroupOfError(view, StatusCodes::kKept); }
+
+std::optional<ErrorGroup> ErrorGroupOfLetter(const JobView& view) {
+  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+  if (!payload.ok() || payload->provenance.empty()) return std::nullopt;
+  const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
+  if (!provenance.ok() || !provenance->origin.has_value()) return std::nullopt;
+  const JobOrigin& origin = *provenance->origin;
+  ErrorGroup group = origin.reason == BuriedReason::kExpired ? ErrorGroup{"", kPatternOfExpiry}
+                                                             : ErrorGroupOf(view);
+  group.origin = origin.queue;
+  return group;
+}
 
 Violation JobMatcher::Parse(const v1::JobFilter& filter, std::string_view queue, JobMatcher* out) {
   if (filter.outcome() == v1::JOB_OUTCOME_UNSPECIFIED) return out->Read(filter, queue);
@@ -253,7 +276,8 @@ Violation JobMatcher::Read(const v1::JobFilter& filter, std::string_view queue) 
 
 bool JobMatcher::needs_payload() const {
   return !filter_.attributes().empty() || !filter_.body_prefix().empty() ||
-         !filter_.body_contains().empty() || !filter_.follows().empty();
+         !filter_.body_contains().empty() || !filter_.follows().empty() ||
+         filter_.error_group().starts_with(kLetterGroupPrefix);
 }
 
 bool JobMatcher::Matches(const JobView& view) const {

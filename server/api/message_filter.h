@@ -38,14 +38,17 @@ std::string ErrorPattern(std::string_view message);
 struct ErrorGroup {
   std::string type;
   std::string pattern;
+  std::string origin = {};  // only for a group of dead letters: the queue that they came from
 
   // For JobFilter.error_group: "g" and 16 hexadecimal digits. Tasks store it, so its computation
   // must not change. An id without the "g" is from an older version, whose groups ignore status
-  // codes. It still selects the same jobs.
+  // codes. It still selects the same jobs. A group of dead letters has an "x" instead.
   std::string Id() const;
 };
 // REQUIRES: the view has the job's newest failure record, if there is one.
 ErrorGroup ErrorGroupOf(const JobView& view);
+// nullopt: the job is no dead letter. REQUIRES: as above, and the view has its payload.
+std::optional<ErrorGroup> ErrorGroupOfLetter(const JobView& view);
 
 // The follow-ups of a job in one queue (FollowUpSpan).
 struct FollowUpSelector {

@@ -232,14 +232,7 @@ class ManageService final : public rpc::Service, public Inspector {
     scan_thread_.Answer(call, [=, this]() -> Result {
       MonitorSnapshot snapshot;
       if (auto failure = request->queue().empty() ? Look(&snapshot) : std::nullopt) return failure;
-      const auth::Caller& caller = auth::CallerOf(call);
-      Result failure = failures_.Group(caller, *snapshot.trends, *request, response);
-      if (failure.has_value() || !request->page_token().empty()) return failure;
-      CallWarnings warnings;
-      request->queue().empty() ? letters_.WarnOfAll(caller, *snapshot.trends, &warnings)
-                               : letters_.WarnOfQueue(caller, request->queue(), &warnings);
-      warnings.Report(response->mutable_warnings());
-      return std::nullopt;
+      return failures_.Group(auth::CallerOf(call), *snapshot.trends, *request, response);
     });
   }
 

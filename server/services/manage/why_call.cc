@@ -128,12 +128,35 @@ void NoteLaggingSubscribers(const PushBacklog& backlog, WaitFacts* facts) {
   facts->lagging.resize(std::min(facts->lagging.size(), kWaitDetailsMax));
 }
 
-void AddLaggingSubscribers(Engine* engine, WaitFacts facts,
-                           const std::function<void(WaitFacts)>& done) {
+void NoteFailingSubscribers(const PushBacklog& backlog, WaitFacts* facts) {
+  const WorkerFacts& workers = facts->workers;
+  for (const SubscriberBacklog& each : backlog.subscribers) {
+    SubscriberFailures failures = {.name = SubscriberLabel(each.name),
+                                   .missed_jobs = facts->job.has_value() ? 0 : each.missed_jobs,
+                                   .is_estimate = backlog.is_estimate,
+                                   .reason = each.missed_reason};
+    const auto pace = std::ranges::find(workers.paces, failures.name, &SubscriberPace::name);
+    // One that is down or on hold has its own cause.
+    if (pace != workers.paces.end() && pace->is_failing() && each.jobs > 0 &&
+        std::ranges::count(workers.subscribers, failures.name, &SubscriberWait::name) == 0) {
+      failures.in_a_row = pace->failures_in_a_row;
+      failures.reason = pace->reason;
+    }
+    if (failures.in_a_row + failures.missed_jobs > 0 && facts->failing.size() < kWaitDetailsMax) {
+      facts->failing.push_back(std::move(failures));
+    }
+  }
+}
+
+void AddBacklogsOfSubscribers(Engine* engine, WaitFacts facts,
+                              const std::function<void(WaitFacts)>& done) {
   if (!facts.queue.has_value() || !MayWaitForBacklog(facts)) return done(std::move(facts));
   ReadPushBacklog(engine, *facts.queue,
                   [facts, done](const std::optional<PushBacklog>& backlog) mutable {
-                    if (backlog.has_value()) NoteLaggingSubscribers(*backlog, &facts);
+                    if (backlog.has_value()) {
+                      NoteLaggingSubscribers(*backlog, &facts);
+                      NoteFailingSubscribers(*backlog, &facts);
+                    }
                     done(std::move(facts));
                   });
 }
@@ -176,7 +199,7 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
   };
   ReadWaitFacts({.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
                 {.job = subject, .queue = request.queue()}, [this, finish](WaitFacts facts) {
-                  AddLaggingSubscribers(engine_, std::move(facts), finish);
+                  AddBacklogsOfSubscribers(engine_, std::move(facts), finish);
                 });
 }
 

@@ -342,8 +342,34 @@ TEST_F(Trends, FailuresAndBurialsStopBeingNews) {
   queue_.totals.buried = Jobs(JobState::kBuried) = 1;
   EXPECT_EQ(After(10), "queue_failing queue_buried");
   queue_.totals.deleted += 100;
+  queue_.totals.done += 100;
   EXPECT_EQ(After(10), "queue_buried");
   EXPECT_EQ(After(900), "");
+}
+
+// They leave as deletions, which once made this "44 of the last 88".
+TEST_F(Trends, DeadLettersAreNoSuccessfulAttempts) {
+  queue_.totals.failed = queue_.totals.buried = 44;
+  queue_.totals.deleted += 44;
+  EXPECT_EQ(After(10), "queue_failing");
+  EXPECT_EQ(trends_.Describe(trends_.queues[0], ProblemKind::kQueueFailing),
+            "44 of the last 44 attempts in queue 'q' failed");
+}
+
+TEST_F(Trends, SnapshotThatResetsTheDoneJobsIsNoBurstOfFailures) {
+  queue_.totals.done = 500;
+  After(10);
+  queue_.totals.done = 0;
+  queue_.totals.deleted += 9000;
+  queue_.totals.failed = 3;
+  EXPECT_EQ(After(10), "");
+}
+
+TEST_F(Trends, DeadLettersMissNoWorker) {
+  Jobs(JobState::kReady) = 1;
+  queue_.oldest_ready = LogDuration::Seconds(60);
+  queue_.holds_letters = true;
+  EXPECT_EQ(After(60), "queue_dead_letters");
 }
 
 TEST_F(Trends, ExpiriesAreAProblemForFifteenMinutes) {

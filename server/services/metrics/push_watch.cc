@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <memory>
 #include <string_view>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "base/shell_command.h"
 #include "server/services/push/subscriber_label.h"
+#include "server/services/why/wait_facts.h"
+#include "server/services/why/wait_words.h"
 
 namespace holdfast {
 namespace {
@@ -20,6 +23,7 @@ constexpr absl::Duration kBacklogRestMax = absl::Seconds(30);
 constexpr absl::Duration kPushCountIsNewFor = absl::Minutes(15);
 // Every subscriber begins with a low limit, which a quick one outgrows within this time.
 constexpr LogDuration kPacedLagMin = LogDuration::Seconds(10);
+constexpr absl::Duration kRequestMarksApart = absl::Minutes(1);
 
 std::span<const SubscriberView> SubscribersOfQueue(const PushSnapshot& shard,
                                                    const std::string& queue) {
@@ -35,6 +39,48 @@ std::string BacklogText(const SubscriberBacklog& subscriber, const PushBacklog& 
   return absl::StrCat(all.is_estimate ? "about " : "", subscriber.jobs,
                       subscriber.jobs == 1 ? " job" : " jobs", " and ",
                       subscriber.lag.micros() / 1'000'000, " s behind");
+}
+
+struct FailedRequests {
+  uint64_t failed = 0;
+  uint64_t all = 0;
+};
+
+// Its requests since the mark. Zeros if only a few have failed.
+FailedRequests FailuresSince(const std::map<std::string, PushCounters>& mark,
+                             const SubscriberView& view) {
+  const PushCounters& now = view.requests;
+  const auto found = mark.find(view.name);
+  PushCounters old = found == mark.end() ? PushCounters() : found->second;
+  // A subscriber that is added again counts from zero.
+  if (now.failed < old.failed || now.succeeded < old.succeeded || now.throttled < old.throttled) {
+    old = {};
+  }
+  const uint64_t failed = now.failed - old.failed;
+  const uint64_t all = failed + (now.succeeded - old.succeeded) + (now.throttled - old.throttled);
+  if (failed < kFailuresOfFailingSubscriber || failed * 10 < all) return {};
+  return {.failed = failed, .all = all};
+}
+
+struct FailingSubscriber {
+  FailedRequests requests = {};
+  uint64_t missed_jobs = 0;
+  std::string reason = {};
+};
+
+std::string FailuresText(const FailingSubscriber& subscriber, const PushBacklog& all) {
+  std::string text;
+  if (subscriber.requests.failed > 0) {
+    text = absl::StrCat(" failed ", subscriber.requests.failed, " of its last ",
+                        subscriber.requests.all, " requests",
+                        subscriber.missed_jobs > 0 ? ", and" : "");
+  }
+  if (subscriber.missed_jobs > 0) {
+    absl::StrAppend(&text, " missed ", all.is_estimate ? "about " : "",
+                    CountOf(subscriber.missed_jobs, "job"),
+                    " that other subscribers have yet to receive");
+  }
+  return subscriber.reason.empty() ? text : absl::StrCat(text, " (", subscriber.reason, ")");
 }
 
 }  // namespace
@@ -81,6 +127,8 @@ void PushWatch::Observe(const std::vector<PushSnapshot>& shards, std::vector<Que
   if (now >= next_round_) ReadBacklogs(subjects);
   for (const Subject& subject : subjects) {
     JudgeLag(subject);
+    MarkRequests(subject, now);
+    JudgeFailures(subject);
     JudgePace(subject);
     JudgeCounters(subject, now);
   }
@@ -134,6 +182,43 @@ void PushWatch::JudgeLag(const Subject& queue) {
                     ": \"holdfast why ", ShellWord(sample.name), "\" shows the cause")});
 }
 
+void PushWatch::MarkRequests(const Subject& queue, MonotonicTime now) {
+  Watched& watched = *queue.watched;
+  if (now - watched.marked_at < kRequestMarksApart) return;
+  watched.marked_at = now;
+  watched.older_requests = std::exchange(watched.newer_requests, {});
+  for (const SubscriberView& view : queue.subscribers) {
+    watched.newer_requests[view.name] = view.requests;
+  }
+}
+
+void PushWatch::JudgeFailures(const Subject& queue) {
+  const PushBacklog& backlog = queue.watched->backlog;
+  std::map<std::string, FailingSubscriber> failing;
+  for (const SubscriberBacklog& each : backlog.subscribers) {
+    if (each.missed_jobs == 0) continue;
+    failing[each.name] = {.missed_jobs = each.missed_jobs, .reason = each.missed_reason};
+  }
+  for (const SubscriberView& view : queue.subscribers) {
+    const FailedRequests requests = FailuresSince(queue.watched->older_requests, view);
+    // One that is down has its own problem.
+    if (requests.failed == 0 || view.condition == SubscriberCondition::kDown) continue;
+    failing[view.name].requests = requests;
+    failing[view.name].reason = view.reason;
+  }
+  if (failing.empty()) return;
+  const auto& [name, worst] = *std::ranges::max_element(failing, {}, [](const auto& each) {
+    return std::tuple(each.second.missed_jobs, each.second.requests.failed);
+  });
+  QueueSample& sample = *queue.sample;
+  std::string message =
+      absl::StrCat(SubscriberOfQueueText(name, sample), " has", FailuresText(worst, backlog));
+  if (failing.size() > 1) {
+    absl::StrAppend(&message, ". It is the worst of ", failing.size(), " failing subscribers");
+  }
+  sample.push_problems.push_back({ProblemKind::kSubscriberFailing, std::move(message)});
+}
+
 void PushWatch::JudgePace(const Subject& queue) {
   QueueSample& sample = *queue.sample;
   const PushBacklog& backlog = queue.watched->backlog;
@@ -143,6 +228,9 @@ void PushWatch::JudgePace(const Subject& queue) {
     if (each.lag < kPacedLagMin) return;
     const auto view = std::ranges::find(queue.subscribers, each.name, &SubscriberView::name);
     if (view == queue.subscribers.end() || view->condition != SubscriberCondition::kFlowing)
+      continue;
+    // More requests at once would only add to its trouble.
+    if (view->is_throttled || FailuresSince(queue.watched->older_requests, *view).failed > 0)
       continue;
     // A slot that is free for a moment does not end the problem.
     if (!(was_paced ? view->is_slowed : view->is_paced) || each.due_jobs <= view->in_flight)

@@ -1,5 +1,6 @@
 // Follows the queues that this node pushes: reads their subscribers' backlogs, and finds the
-// problems subscriber_late, subscriber_paced, subscriber_unfinished and queue_unmatched.
+// problems subscriber_late, subscriber_failing, subscriber_paced, subscriber_unfinished and
+// queue_unmatched.
 //
 // Bounds: a round of reads begins no further one after 100 ms, and is followed by a rest 20 times
 // as long, or 30 s at most. The queues take turns, and an idle one is read only once.
@@ -58,6 +59,10 @@ class PushWatch {
     std::optional<std::pair<uint64_t, uint64_t>> idle_at = std::nullopt;
     Counter unmatched = {};
     Counter unfinished = {};
+    // The subscribers' requests at two marks. The newer replaces the older when it is a minute old.
+    std::map<std::string, PushCounters> older_requests = {};
+    std::map<std::string, PushCounters> newer_requests = {};
+    MonotonicTime marked_at = MonotonicTime::InfinitePast();
     bool is_late = false;
     bool is_paced = false;
   };
@@ -71,6 +76,8 @@ class PushWatch {
 
   void ReadBacklogs(std::vector<Subject> subjects);
   static void JudgeLag(const Subject& queue);
+  static void MarkRequests(const Subject& queue, MonotonicTime now);
+  static void JudgeFailures(const Subject& queue);
   static void JudgePace(const Subject& queue);
   static void JudgeCounters(const Subject& queue, MonotonicTime now);
 

@@ -96,6 +96,46 @@ TEST_F(PushWatchTest, PaceIsBlamedOnlyIfItsLimitIsUsedAndJobsWait) {
   EXPECT_EQ(After(5), "");
 }
 
+TEST_F(PushWatchTest, PaceIsNotBlamedForASubscriberThatRejectsRequests) {
+  shard_.subscribers = {
+      {.queue = "q", .name = "slow", .in_flight = 1, .is_slowed = true, .is_paced = true}};
+  Lag(20);
+  EXPECT_EQ(After(5), "subscriber_paced");
+  shard_.subscribers[0].is_throttled = true;
+  EXPECT_EQ(After(5), "");
+  shard_.subscribers[0].is_throttled = false;
+  shard_.subscribers[0].requests.failed = 3;
+  EXPECT_EQ(After(5), "subscriber_failing");
+}
+
+TEST_F(PushWatchTest, SubscriberIsFailingWhileATenthOfItsRecentRequestsFail) {
+  shard_.subscribers = {{.queue = "q", .name = "a", .requests = {.succeeded = 900, .failed = 9}},
+                        {.queue = "q", .name = "b", .reason = "HTTP 500"}};
+  EXPECT_EQ(After(5), "");
+  shard_.subscribers[1].requests = {.succeeded = 1, .failed = 7};
+  EXPECT_EQ(After(5), "subscriber_failing");
+  EXPECT_EQ(message_, "subscriber 'b' of queue 'q' has failed 7 of its last 8 requests (HTTP 500)");
+  shard_.subscribers[1].condition = SubscriberCondition::kDown;
+  EXPECT_EQ(After(5), "");
+  shard_.subscribers[1].condition = SubscriberCondition::kFlowing;
+  EXPECT_EQ(After(60), "subscriber_failing");
+  EXPECT_EQ(After(60), "");
+  shard_.subscribers[1].requests = {.failed = 3};  // removed, and added again
+  EXPECT_EQ(After(5), "subscriber_failing");
+}
+
+TEST_F(PushWatchTest, MissedJobsAreAProblemWhileTheyAreInTheQueue) {
+  backlog_.subscribers = {{.name = "a", .missed_jobs = 1},
+                          {.name = "b", .missed_jobs = 60, .missed_reason = "HTTP 404"}};
+  After(5);
+  EXPECT_EQ(After(9000), "subscriber_failing");
+  EXPECT_EQ(message_,
+            "subscriber 'b' of queue 'q' has missed 60 jobs that other subscribers have yet to "
+            "receive (HTTP 404). It is the worst of 2 failing subscribers");
+  backlog_.subscribers.clear();
+  EXPECT_EQ(After(5), "");
+}
+
 TEST_F(PushWatchTest, CountIsAProblemFor15MinutesAfterItHasRisen) {
   shard_.queues[0].unmatched = 37;
   EXPECT_EQ(After(5), "queue_unmatched");

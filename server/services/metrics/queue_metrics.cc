@@ -134,6 +134,9 @@ void QueueMetrics::WriteStates(const Labelled& all, MetricsText* text) {
   for (const auto& [label, queue] : all) text->Value(queue->sample.set_aside_jobs, label);
   text->Gauge("holdfast_queue_awaits_answers", "1 if the ready jobs look like approvals.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.awaits_answers ? 1 : 0, label);
+  text->Gauge("holdfast_queue_holds_dead_letters",
+              "1 if the first and last ready jobs are dead letters, and no worker takes them.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.holds_letters ? 1 : 0, label);
 }
 
 void QueueMetrics::WriteMetrics(MetricsText* text) const {

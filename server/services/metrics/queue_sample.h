@@ -65,6 +65,9 @@ struct QueueSample {
   uint64_t paused_jobs = 0;       // the ready jobs of paused groups
   bool waits_for_groups = false;  // it has ready jobs, and their groups let none of them go
   bool awaits_answers = false;    // its ready jobs look like approvals (why/approvals.h)
+  // No worker has or awaits one of its jobs, and the first and last ready ones are dead letters.
+  bool holds_letters = false;
+  uint64_t ready_hash = 0;  // changes with its ready jobs
   bool paused = false;
   bool held = false;
   bool pushes = false;

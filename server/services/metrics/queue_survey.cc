@@ -16,6 +16,7 @@
 #include "queue/history_queries.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
+#include "server/api/message_view.h"
 #include "server/services/metrics/hand_outs.h"
 #include "server/services/why/approvals.h"
 
@@ -108,6 +109,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.suspended_jobs = queue.flow->suspended;
     sample.set_aside_jobs = queue.flow->set_aside;
     sample.bytes = queue.bytes;
+    sample.ready_hash = queue.hash_by_state[static_cast<size_t>(JobState::kReady)];
     sample.waiting_workers = client->WaitersFor(queue.name);
     sample.groups = queue.groups->groups;
     sample.waiting_groups = WaitingGroups(*queue.groups);
@@ -219,6 +221,27 @@ void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
   Note({*row->came_back, since}, now, row);
 }
 
+// The options cannot show this: the queue that names this one may be on other nodes, and a dead
+// letter queue may also be an ordinary queue, whose own jobs need their workers.
+void QueueSurvey::CheckForLetters(QueueSample* queue, Memory* next) {
+  if (queue->count(JobState::kReady) == 0 || queue->count(JobState::kReserved) > 0 ||
+      queue->waiting_workers > 0 || queue->pushes || queue->paused) {
+    return;
+  }
+  const auto known = memory_.letters.find(queue->name);
+  LetterCheck check = known == memory_.letters.end() ? LetterCheck() : known->second;
+  for (const SetOrder order : {SetOrder::kAscending, SetOrder::kDescending}) {
+    if (check.ready_hash == queue->ready_hash) break;
+    const QueryResult end = Read(JobListQuery{
+        .queue = queue->name, .after = {}, .payload_bytes_max = 1, .stale = true, .order = order});
+    if (end.jobs.empty()) break;  // The last result stands.
+    const bool is_letter = !OriginOfLetter(end.jobs.front()).empty();
+    if (!is_letter || order == SetOrder::kDescending) check = {queue->ready_hash, is_letter};
+  }
+  queue->holds_letters = check.holds_letters;
+  next->letters[queue->name] = check;
+}
+
 std::optional<QueueSurvey::Result> QueueSurvey::Run(size_t queues_max) {
   Result result;
   std::vector<QueueSample>& queues = result.queues;
@@ -252,6 +275,7 @@ std::optional<QueueSurvey::Result> QueueSurvey::Run(size_t queues_max) {
     result.shards.clear();
     result.roles.clear();
   }
+  for (QueueSample& queue : queues) CheckForLetters(&queue, &next);
   memory_ = std::move(next);
   return result;
 }

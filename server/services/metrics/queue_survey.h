@@ -8,7 +8,8 @@
 //
 // Bounds: a slice has 256 queues. A survey reads the disk for at most 256 queues whose next job is
 // not in memory, and remembers the results while these queues do not change. It reads 100 waiting
-// groups each for at most 16 queues. Thread-safety: Cancel from any thread; the rest from one
+// groups each for at most 16 queues. The reads that are left go to queues without workers, to learn
+// whether they hold dead letters. Thread-safety: Cancel from any thread; the rest from one
 // thread that may block and is not the engine's. Ownership: the engine runs until the last Run has
 // returned.
 
@@ -71,11 +72,16 @@ class QueueSurvey {
     ShardRole role;
     bool is_covered = false;
   };
+  struct LetterCheck {
+    uint64_t ready_hash = 0;
+    bool holds_letters = false;
+  };
   // What one survey leaves for the next.
   struct Memory {
     absl::flat_hash_map<Stay, LogTime> first_seen;
     absl::flat_hash_map<uint64_t, Sighting> cold_heads;
     absl::flat_hash_map<std::string, GroupSearch> searches;  // by queue
+    absl::flat_hash_map<std::string, LetterCheck> letters;   // likewise
     std::vector<bool> covered;                               // by shard
   };
 
@@ -86,6 +92,7 @@ class QueueSurvey {
   void CompleteAge(LogTime now, Row* row, Memory* next);
   std::optional<Sighting> ColdHead(const QueueSample& queue, uint64_t hash);
   GroupSearch SearchWaitingGroups(GroupSearch search, LogTime now, Row* row);
+  void CheckForLetters(QueueSample* queue, Memory* next);
   // The result is empty if the survey has no reads left, or the shard does not respond.
   QueryResult Read(Query query);
 

@@ -34,6 +34,14 @@ uint64_t FinishedJobsIn(const QueueTotals& totals) {
   return totals.expired == 0 ? totals.deleted : totals.done;
 }
 
+// A dead letter, a purge and a cancel also count as deletions, but end no attempt with a success.
+uint64_t AttemptsIn(const QueueTotals& totals) { return totals.failures() + totals.done; }
+
+ProblemKind KindOfUnattendedQueue(const QueueSample& sample) {
+  if (sample.holds_letters) return ProblemKind::kQueueDeadLetters;
+  return sample.awaits_answers ? ProblemKind::kQueueAwaitsAnswers : ProblemKind::kQueueNoWorkers;
+}
+
 void FollowRise(MonotonicTime now, QueueTrend* queue) {
   const uint64_t ready = queue->sample.unpaused_jobs();
   if (ready <= queue->peak) {
@@ -71,7 +79,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
   const bool was_held = queue.Find(ProblemKind::kSubscriberHeld) != nullptr;
   const bool is_held = sample.hold_left > (was_held ? LogDuration() : kLongSubscriberHold);
   rule(ProblemKind::kSubscriberHeld, is_held, now);
-  rule(sample.awaits_answers ? ProblemKind::kQueueAwaitsAnswers : ProblemKind::kQueueNoWorkers,
+  rule(KindOfUnattendedQueue(sample),
        sample.sees_workers && idle > patience + TrendSpan(sample.token_interval), now - idle);
   rule(ProblemKind::kQueueGroupsStopped, sample.stopped_groups > 0, now);
   // A late queue recovers at half of its limit, so that the warning does not flap.
@@ -80,8 +88,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
        now - (age - limit));
   const QueueTotals recent = queue.recent();
   rule(ProblemKind::kQueueFailing,
-       recent.failures() >= kRecentFailuresMin &&
-           recent.failures() * 10 >= recent.failures() + FinishedJobsIn(recent),
+       recent.failures() >= kRecentFailuresMin && recent.failures() * 10 >= AttemptsIn(recent),
        now);
   rule(ProblemKind::kQueueBuried,
        sample.count(JobState::kBuried) > 0 && now - queue.last_burial < kBurialIsNewFor, now);
@@ -152,11 +159,27 @@ const char* TakerOfQueue(const QueueSample& sample) {
   return sample.pushes ? "subscriber" : "worker";
 }
 
+std::string FailuresCommand(const QueueSample& sample) {
+  return absl::StrCat("\"holdfast failures ", ShellWord(sample.name), "\"");
+}
+
+std::string DescribeFailures(const QueueSample& sample, const QueueTotals& recent) {
+  // No replica counts the deliveries that succeed while their job waits for another subscriber.
+  if (sample.pushes) {
+    return absl::StrCat("at least ", recent.failures(), " recent deliveries of queue '",
+                        sample.name, "' failed: ", FailuresCommand(sample),
+                        " shows their subscribers and errors");
+  }
+  return absl::StrCat(recent.failures(), " of the last ", AttemptsIn(recent),
+                      " attempts in queue '", sample.name, "' failed");
+}
+
 std::string WhyQueueIsLate(const QueueTrend& queue) {
   const QueueSample& sample = queue.sample;
   if (sample.held) return "the queue is on hold";
   if (!sample.held_subscribers.empty()) return "a subscriber has asked for a pause";
   if (queue.Find(ProblemKind::kQueueAwaitsAnswers) != nullptr) return "nobody has answered it";
+  if (queue.Find(ProblemKind::kQueueDeadLetters) != nullptr) return "it is a dead letter";
   const std::string taker = TakerOfQueue(sample);
   if (queue.Find(ProblemKind::kQueueNoWorkers) != nullptr) {
     return "no " + taker + " is taking its jobs";
@@ -224,6 +247,11 @@ QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime no
         sample->count(JobState::kReserved) > 0 || sample->waiting_workers > 0) {
       queue.attended = now;
     }
+    // A snapshot resets the count of done jobs, and its failures must not seem to be all attempts.
+    if (sample->totals.done < queue.sample.totals.done) {
+      queue.older = queue.newer = sample->totals;
+      queue.counted_from = now;
+    }
     if (marks) queue.older = std::exchange(queue.newer, sample->totals);
     queue.sample = std::move(*sample);
     FollowRise(now, &queue);
@@ -265,6 +293,9 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
       return absl::StrCat(
           name, " has ", ready,
           " waiting for an answer. Start a worker, unless the queue holds approvals");
+    case ProblemKind::kQueueDeadLetters:
+      return absl::StrCat(name, " holds dead letters (", ready, "): ", FailuresCommand(sample),
+                          " shows their errors");
     case ProblemKind::kQueueLate:
       return absl::StrCat("a job of ", name, " has been ready for ",
                           sample.oldest_ready.micros() / 1'000'000, " s: ", WhyQueueIsLate(queue));
@@ -274,9 +305,7 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
           " stopped by a buried job: kick or delete the jobs that ", WaitingGroupsCommand(sample),
           " names. A kick runs a job again, and after a delete its group goes on without it");
     case ProblemKind::kQueueFailing:
-      return absl::StrCat(recent.failures(), " of the last ",
-                          recent.failures() + FinishedJobsIn(recent), " attempts in ", name,
-                          " failed");
+      return DescribeFailures(sample, recent);
     case ProblemKind::kQueueBuried:
       return absl::StrCat(name, " has ", JobCountText(sample.count(JobState::kBuried), "buried"));
     case ProblemKind::kQueueExpiring:

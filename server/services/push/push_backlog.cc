@@ -40,6 +40,13 @@ bool IsScheduledForLater(const Job& job) {
          (job.state == JobState::kDelayed && job.reserves == 0 && job.note_bytes == 0);
 }
 
+void CountMissedJob(const SubscriberStatus& status, SubscriberBacklog* sum) {
+  ++sum->missed_jobs;
+  if (status.last_try < sum->missed_at) return;
+  sum->missed_at = status.last_try;
+  sum->missed_reason = ReasonOfPushFailure(status.status_code, status.message);
+}
+
 // Sends all its queries at once, so that few jobs change their state between two of them.
 class BacklogCensus : public std::enable_shared_from_this<BacklogCensus> {
  public:
@@ -131,7 +138,8 @@ class BacklogCensus : public std::enable_shared_from_this<BacklogCensus> {
     if (unread == 0 || pages.empty()) return;
     backlog_.is_estimate = true;
     for (size_t place = 0; place < settings_.subscribers.size(); ++place) {
-      for (const auto count : {&SubscriberBacklog::jobs, &SubscriberBacklog::due_jobs}) {
+      for (const auto count : {&SubscriberBacklog::jobs, &SubscriberBacklog::due_jobs,
+                               &SubscriberBacklog::missed_jobs}) {
         const uint64_t front =
             unread * (pages.front().subscribers[place].*count) / pages.front().listed;
         const uint64_t back =
@@ -157,6 +165,11 @@ class BacklogCensus : public std::enable_shared_from_this<BacklogCensus> {
     const bool is_paused = paused_groups_.contains(view.group);
     for (size_t place = 0; place < statuses.subscribers.size(); ++place) {
       const SubscriberStatus& status = statuses.subscribers[place];
+      // In unicast, another subscriber may still take the job.
+      if (status.state == SubscriberState::kFailed && settings_.mode == PushMode::kMulticast) {
+        ++page->subscribers[place].missed_jobs;
+        if (is_new) CountMissedJob(status, &backlog_.subscribers[place]);
+      }
       if (status.state != SubscriberState::kPending) continue;
       const LogTime due = DueTimeForSubscriber(view.job, status, now);
       const auto add_to = [&](SubscriberBacklog* sum) {

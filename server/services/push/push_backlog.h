@@ -27,6 +27,9 @@ struct SubscriberBacklog {
   uint64_t jobs = 0;
   uint64_t due_jobs = 0;  // those that wait for neither a retry nor a paused group
   LogDuration lag = {};
+  uint64_t missed_jobs = 0;
+  std::string missed_reason = {};
+  LogTime missed_at = {};  // the time of that reason
 };
 
 struct PushBacklog {

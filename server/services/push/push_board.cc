@@ -5,12 +5,14 @@
 #include <string>
 #include <tuple>
 
-#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "server/services/push/push_plan.h"
 
 namespace holdfast {
 namespace {
+
+// A receiver with a rate limit accepts requests between its holds, but cannot take more of them.
+constexpr int64_t kThrottledAfterHoldMicros = 60'000'000;
 
 void CountPushAnswer(const PushAnswer& answer, PushCounters* counters) {
   if (IsPushSuccess(answer)) {
@@ -18,12 +20,6 @@ void CountPushAnswer(const PushAnswer& answer, PushCounters* counters) {
   } else {
     ++(AsksForPause(answer) ? counters->throttled : counters->failed);
   }
-}
-
-std::string ReasonOfPushFailure(const PushAnswer& answer) {
-  std::string text = PushExcerpt(answer.text, kStatusMessageBytesMax);
-  if (answer.status_code == 0) return text;
-  return absl::StrCat("HTTP ", answer.status_code, text.empty() ? "" : ": ", text);
 }
 
 }  // namespace
@@ -68,7 +64,12 @@ void PushBoard::Show(BoardRowId id, const SubscriberGate& gate, const PushAnswer
   if (!counts) return;
   CountPushAnswer(*answer, &row.view.requests);
   if (answer->was_reset) ++row.view.unfinished;
-  if (!IsPushSuccess(*answer)) row.view.reason = ReasonOfPushFailure(*answer);
+  if (IsPushSuccess(*answer)) {
+    row.view.failures_in_a_row = 0;
+    return;
+  }
+  if (!AsksForPause(*answer)) ++row.view.failures_in_a_row;
+  row.view.reason = ReasonOfPushFailure(answer->status_code, answer->text);
 }
 
 void PushBoard::ShowTurn(BoardRowId id, bool waits) {
@@ -100,14 +101,14 @@ PushSnapshot PushBoard::Snapshot(int64_t now) const {
   for (const auto& [id, row] : rows_) {
     SubscriberView& view = snapshot.subscribers.emplace_back(row.view);
     view.is_slowed |= row.awaits_turn;
+    view.is_throttled = row.held_until != 0 && now < row.held_until + kThrottledAfterHoldMicros;
     if (row.down_since.has_value()) {
       view.condition = SubscriberCondition::kDown;
       view.down_for = LogDuration::Micros(std::max<int64_t>(now - *row.down_since, 0));
     } else if (row.held_until > now) {
       view.condition = SubscriberCondition::kOnHold;
       view.hold_left = LogDuration::Micros(row.held_until - now);
-    } else {
-      view.reason.clear();
+    } else if (!view.is_throttled) {
       view.is_paced = row.awaits_turn || (view.is_slowed && view.in_flight >= view.limit);
     }
   }

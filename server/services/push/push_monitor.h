@@ -31,13 +31,15 @@ struct SubscriberView {
   SubscriberCondition condition = SubscriberCondition::kFlowing;
   LogDuration hold_left = {};  // with kOnHold
   LogDuration down_for = {};   // with kDown
-  std::string reason = {};     // unless it is flowing: its last failure, as one printable line
+  std::string reason = {};     // its last failure, as one printable line
   uint32_t in_flight = 0;
   uint32_t limit = 1;      // of requests in flight, at present
   bool is_slowed = false;  // a higher concurrency would not give it more requests
-  bool is_paced = false;   // it is flowing and slowed, and may begin no further request now
+  bool is_paced = false;   // it is flowing, slowed and not throttled, and may begin no request now
+  bool is_throttled = false;  // it is on hold, or was within the last minute
   PushCounters requests = {};
-  uint64_t unfinished = 0;  // of those that succeeded: see PushAnswer::was_reset
+  uint64_t unfinished = 0;         // of those that succeeded: see PushAnswer::was_reset
+  uint64_t failures_in_a_row = 0;  // since its last success, without the throttled requests
 };
 
 // A queue that this node pushes.

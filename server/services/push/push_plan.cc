@@ -152,6 +152,12 @@ std::string PushExcerpt(std::string_view text, size_t bytes_max) {
   return line;
 }
 
+std::string ReasonOfPushFailure(uint32_t status_code, std::string_view text) {
+  std::string excerpt = PushExcerpt(text, kStatusMessageBytesMax);
+  if (status_code == 0) return excerpt;
+  return absl::StrCat("HTTP ", status_code, excerpt.empty() ? "" : ": ", excerpt);
+}
+
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
                            const Job& job) {
   PushStatuses aligned = {.kicks = job.kicks};

@@ -112,6 +112,8 @@ AckPlan PlanPushAck(const PushCase& push, LeaseToken token, std::string_view sub
 
 // One printable line of at most `bytes_max` bytes.
 std::string PushExcerpt(std::string_view text, size_t bytes_max);
+// "HTTP 500: " and the start of the response. With a status code of 0, only the text.
+std::string ReasonOfPushFailure(uint32_t status_code, std::string_view text);
 
 }  // namespace holdfast
 

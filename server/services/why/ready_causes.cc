@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -259,6 +260,34 @@ std::string ClauseOfPace(const SubscriberPace& pace) {
   return limit + ", unless you set --push-pace fixed";
 }
 
+// More requests at once would only add to its trouble.
+bool RejectsRequests(const SubscriberPace& pace) { return pace.is_throttled || pace.is_failing(); }
+
+// Follows the name of such a subscriber.
+std::string ClauseOfRejections(const SubscriberPace& pace) {
+  return absl::StrCat(pace.is_throttled ? " has lately asked for a pause" : " is failing", " (",
+                      pace.reason, "), so more requests would not help");
+}
+
+void AddLimitOfSubscribers(const WaitFacts& facts, WaitCause* cause) {
+  cause->remedy = ConcurrencyRemedy(facts);
+  // A subscriber that keeps up may have a low limit too, which holds nothing back.
+  const auto find = [&facts](const auto& applies) {
+    return std::ranges::find_if(facts.workers.paces, [&](const SubscriberPace& pace) {
+      return applies(pace) &&
+             (facts.lagging.empty() || facts.lagging.front().pace.name == pace.name);
+    });
+  };
+  const auto none = facts.workers.paces.end();
+  if (const auto rejecting = find(RejectsRequests); rejecting != none) {
+    absl::StrAppend(&cause->message, ", and ", rejecting->name, ClauseOfRejections(*rejecting));
+    cause->remedy = {};
+  } else if (const auto slowed = find(std::mem_fn(&SubscriberPace::is_slowed)); slowed != none) {
+    absl::StrAppend(&cause->message, ", and ", slowed->name, ClauseOfPace(*slowed));
+    cause->remedy = FixedPaceRemedy(facts);
+  }
+}
+
 bool LacksSubscribers(const PushRow& push) {
   const auto settings = DecodePushSettings(push.settings);
   return settings.ok() && settings->subscribers.empty();
@@ -331,16 +360,7 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
     cause.needs_action = true;
   } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
-    cause.remedy = ConcurrencyRemedy(facts);
-    // A subscriber that keeps up may have a low limit too, which holds nothing back.
-    const auto slowed = std::ranges::find_if(workers.paces, [&facts](const SubscriberPace& pace) {
-      return pace.is_slowed &&
-             (facts.lagging.empty() || facts.lagging.front().pace.name == pace.name);
-    });
-    if (slowed != workers.paces.end()) {
-      absl::StrAppend(&cause.message, ", and ", slowed->name, ClauseOfPace(*slowed));
-      cause.remedy = FixedPaceRemedy(facts);
-    }
+    AddLimitOfSubscribers(facts, &cause);
   } else if (workers.active == workers.lacking_credits && reserved <= workers.abandoned_jobs) {
     cause.kind = WaitKind::kNoWorker;
     cause.message = "no worker is taking jobs from the queue" + ClauseOfCredits(workers);
@@ -488,7 +508,9 @@ void AddCausesOfLag(const WaitFacts& facts, std::vector<WaitCause>* causes) {
     if (is_explained ||
         std::ranges::count(facts.workers.subscribers, pace.name, &SubscriberWait::name) > 0)
       continue;
-    if (pace.is_paced) {
+    if (RejectsRequests(pace)) {
+      cause.message += ", and" + ClauseOfRejections(pace);
+    } else if (pace.is_paced) {
       cause.message += ", and" + ClauseOfPace(pace);
       cause.remedy = FixedPaceRemedy(facts);
     } else if (pace.in_flight >= pace.limit) {

@@ -75,8 +75,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "descendants",
                                                "pending",
                                                "group_full",
-                                               "job_returns"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kJobReturns) + 1);
+                                               "job_returns",
+                                               "subscriber_failing"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kSubscriberFailing) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -320,6 +321,32 @@ void AddCauseOfSlowStandby(const WaitFacts& facts, std::vector<WaitCause>* cause
                                " ms behind. Check its disk, and the link between the regions")});
 }
 
+WaitCause CauseOfFailingSubscriber(const SubscriberFailures& subscriber) {
+  std::string message = "the subscriber " + subscriber.name + " has";
+  if (subscriber.in_a_row > 0) {
+    absl::StrAppend(&message, " failed its last ", subscriber.in_a_row, " requests",
+                    subscriber.missed_jobs > 0 ? ", and" : "");
+  }
+  if (subscriber.missed_jobs > 0) {
+    absl::StrAppend(&message, " missed ", subscriber.is_estimate ? "about " : "",
+                    CountOf(subscriber.missed_jobs, "job"),
+                    " that other subscribers have yet to receive");
+  }
+  if (!subscriber.reason.empty()) absl::StrAppend(&message, " (", subscriber.reason, ")");
+  return {.kind = WaitKind::kSubscriberFailing, .message = message, .needs_action = true};
+}
+
+// They go before the waits that failures cause, and after those that stop the whole queue.
+void AddCausesOfFailingSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  constexpr WaitKind kEffects[] = {
+      WaitKind::kWorkersBusy, WaitKind::kSubscriberBehind, WaitKind::kBuried, WaitKind::kBackoff,
+      WaitKind::kDelay,       WaitKind::kGroupRetry,       WaitKind::kRunning};
+  auto place = std::ranges::find_first_of(*causes, kEffects, {}, &WaitCause::kind);
+  for (const SubscriberFailures& subscriber : facts.failing) {
+    place = causes->insert(place, CauseOfFailingSubscriber(subscriber)) + 1;
+  }
+}
+
 std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect) {
   std::string text = absl::StrCat("Job ", facts.subject.job.value());
   if (!facts.status.ok()) {
@@ -413,6 +440,7 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
     }
   }
   AddCausesOfRepeats(facts, &causes);
+  AddCausesOfFailingSubscribers(facts, &causes);
   AddCauseOfSlowStandby(facts, &causes);
   causes.resize(std::min(causes.size(), kWaitCausesMax));
   return causes;

@@ -62,6 +62,7 @@ enum class WaitKind : uint8_t {
   kPending,
   kGroupFull,
   kJobReturns,
+  kSubscriberFailing,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

@@ -67,6 +67,9 @@ struct SubscriberWait {
   std::string reason = {};
 };
 
+// Fewer failures in a row may well be the fault of one job.
+inline constexpr uint64_t kFailuresOfFailingSubscriber = 3;
+
 struct SubscriberPace {
   std::string name = {};
   uint32_t limit = 0;  // of requests in flight, at present
@@ -74,6 +77,20 @@ struct SubscriberPace {
   bool is_slowed = false;   // a higher concurrency would not give it more requests
   bool is_paced = false;    // and it may begin no further request now
   uint64_t unfinished = 0;  // responses
+  uint64_t failures_in_a_row = 0;
+  bool is_throttled = false;  // it has lately asked for a pause
+  std::string reason = {};    // its last failure
+
+  bool is_failing() const { return failures_in_a_row >= kFailuresOfFailingSubscriber; }
+};
+
+// At least one of the two counts is not 0.
+struct SubscriberFailures {
+  std::string name = {};
+  uint64_t in_a_row = 0;  // requests; 0 unless it is failing, and jobs wait for it
+  uint64_t missed_jobs = 0;
+  bool is_estimate = false;  // of missed_jobs
+  std::string reason = {};
 };
 
 // A subscriber with a URL, for which jobs are due that it has not been sent yet.
@@ -159,6 +176,7 @@ struct WaitFacts {
   NodeId slow_standby = {};  // 0: none
   LogDuration standby_lag = {};
   std::vector<SubscriberLag> lagging = {};  // those that the subject waits for, the worst first
+  std::vector<SubscriberFailures> failing = {};
 };
 
 struct WaitSources {

@@ -107,7 +107,7 @@ class CommandWarningsTest(ApplyCase):
 
     def test_commands_for_failed_jobs_point_to_the_dead_letters(self) -> None:
         self.cli("queue", "set", "q", "--max-attempts", 1, "--dead-letter-queue", "dead")
-        lines = ("failures --queue q", "jobs retry --queue q", "jobs retry --queue q --dry-run")
+        lines = ("jobs retry --queue q", "jobs retry --queue q --dry-run")
         for line in lines:
             self.assert_quiet(line)
         self.cli("enqueue", "q", "x")
@@ -115,6 +115,7 @@ class CommandWarningsTest(ApplyCase):
         self.cli("release", self.ask("reserve", "dead", "--wait", "60s")[0]["lease"])
         for line in lines:
             self.assertEqual(self.codes(line), ["dead_letters_elsewhere"], line)
+        self.assertEqual([each["origin_queue"] for each in self.ask("failures", "q")], ["q"])
 
     def test_completions_get_warnings_but_are_never_rejected(self) -> None:
         self.cli("queue", "set", "next", "--group-ordered")

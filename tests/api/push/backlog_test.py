@@ -157,6 +157,55 @@ class Backlog(unittest.TestCase):
         await_cause(node, "t", "uses its whole concurrency of 2 requests")
         self.assertIn("2 in flight, limit 2\n", node.cli("push", "show", "t").stdout)
 
+    def test_subscriber_that_asks_for_pauses_gets_no_advice_to_send_more(self) -> None:
+        answers = [(429, {"Retry-After": "1"}, b"")]
+        limited = Receiver(
+            self, lambda push: answers.pop() if answers else self.respond_after_release(push))
+        node = Node(self).wait_ready()
+        node.subscribe("t", {"name": "limited", "url": limited.url()}, attempts=9)
+        publish(node, 200)
+        node.wait_until(lambda: "lately asked for a pause (HTTP 429)" in str(node.ask("why", "t")))
+        shown = str(node.ask("why", "t")) + node.cli("push", "show", "t").stdout
+        self.assertNotRegex(shown, "--push-pace|--push-concurrency")
+
+    def test_subscriber_that_returns_only_500_is_the_cause_of_the_wait(self) -> None:
+        node = Node(self).wait_ready()
+        node.subscribe("t", {"name": "app", "url": Receiver(self, lambda _: (500, {}, b"")).url()})
+        retry = {"max_attempts": 9, "backoff_min": "600s", "backoff_max": "600s"}
+        node.call("UpdateQueue", queue={"name": "t", "retry_policy": retry})
+        publish(node, 4)
+        job = node.enqueue("t")
+        node.wait_until(lambda: node.counts("t") == {"delayed": 5})
+        for subject in ("t", job):
+            text = node.cli("why", subject).stdout
+            self.assertIn("but the subscriber app has failed its last 5 requests (HTTP 500).", text)
+            self.assertNotIn("by itself", text)
+        self.assertIn("failing: HTTP 500\n", node.cli("push", "show", "t").stdout)
+
+    def test_one_failing_subscriber_of_six_is_named(self) -> None:
+        receiver = Receiver(self, lambda push: (500, {}, b"") if push.path[-1] == "5" else OK)
+        node = Node(self).wait_ready()
+        node.subscribe("t", *({"name": f"s{n}", "url": f"{receiver.url()}{n}"} for n in range(6)))
+        publish(node, 10)
+        await_problem(node, "subscriber_failing",
+                      "'s5' of queue 't' has failed 10 of its last 10 requests (HTTP 500).")
+        await_problem(node, "queue_failing", "At least 10 recent deliveries")
+
+    def test_subscriber_that_gave_up_is_named_while_its_jobs_wait_for_another(self) -> None:
+        gone = Receiver(self, lambda _: (404, {}, b""))
+        busy = Receiver(self, lambda _: (429, {"Retry-After": "3600"}, b""))
+        node = Node(self).wait_ready()
+        node.subscribe("t", {"name": "gone", "url": gone.url()},
+                       {"name": "busy", "url": busy.url()}, attempts=99, no_retry_statuses=[404])
+        publish(node, 6)
+        node.wait_until(
+            lambda: [int(each["missed_jobs"]) for each in progress(node)["backlogs"]] == [6, 0])
+        node.restart().wait_ready()  # The leader forgets its requests, but the jobs do not.
+        missed = "6 jobs that other subscribers have yet to receive (HTTP 404)"
+        await_problem(node, "subscriber_failing", f"'gone' of queue 't' has missed {missed}")
+        self.assertIn(f"missed: {missed}", node.cli("push", "show", "t").stdout)
+        self.assertIn(f"gone has missed {missed}", node.cli("why", "t").stdout)
+
     def test_unmatched_jobs_are_counted(self) -> None:
         node = Node(self).wait_ready()
         node.subscribe("t", {"queue": "paid", "match": PAID})

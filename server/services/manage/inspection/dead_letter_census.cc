@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -21,7 +20,6 @@ namespace holdfast {
 namespace {
 
 constexpr uint32_t kCensusJobsMax = 10'000;
-constexpr size_t kCensusQueuesMax = 8;
 constexpr size_t kRememberedCensusesMax = 16;
 constexpr absl::Duration kPartialCensusIsFreshFor = absl::Seconds(5);
 
@@ -34,23 +32,19 @@ void DeadLetterCensus::WarnOfQueue(const auth::Caller& caller, const std::string
   if (found.queues.empty()) return;
   const std::string& target = found.queues.front().options.dead_letter_queue;
   if (target.empty() || !caller.May(auth::Permission::kInspect, target)) return;
-  Warn({queue}, target, warnings);
-}
-
-void DeadLetterCensus::WarnOfAll(const auth::Caller& caller, const QueueTrends& trends,
-                                 CallWarnings* warnings) {
-  std::map<std::string, std::vector<std::string>> origins_by_target;
-  for (const QueueTrend& queue : trends.queues) {
-    const std::string& name = queue.sample.dead_letter_queue;
-    const QueueTrend* const target = name.empty() ? nullptr : trends.Find(name);
-    if (target == nullptr || target->sample.count(JobState::kReady) == 0) continue;
-    if (caller.May(auth::Permission::kInspect, queue.sample.name) &&
-        caller.May(auth::Permission::kInspect, name) &&
-        (origins_by_target.size() < kCensusQueuesMax || origins_by_target.contains(name))) {
-      origins_by_target[name].push_back(queue.sample.name);
-    }
-  }
-  for (const auto& [target, origins] : origins_by_target) Warn(origins, target, warnings);
+  const Count* const count = CountLettersIn(target);
+  if (count == nullptr) return;
+  const auto letters = count->by_origin.find(queue);
+  if (letters == count->by_origin.end()) return;
+  const bool may_be_shared = count->is_partial || count->by_origin.size() > 1;
+  const bool is_one = letters->second == 1;
+  warnings->Add(
+      kWarnDeadLettersElsewhere, queue,
+      absl::StrCat(count->is_partial ? "At least " : "", CountOf(letters->second, "dead letter"),
+                   is_one ? " waits in " : " wait in ", target,
+                   ". The command \"holdfast jobs move --queue ", ShellWord(target),
+                   " --to-origin\" runs ", is_one ? "it" : "them", " again",
+                   may_be_shared ? ", and also any dead letters of other queues there." : "."));
 }
 
 const DeadLetterCensus::Count* DeadLetterCensus::CountLettersIn(const std::string& queue) {
@@ -82,25 +76,6 @@ const DeadLetterCensus::Count* DeadLetterCensus::CountLettersIn(const std::strin
   count.is_partial = scan.page.more;
   if (remembered_.size() == kRememberedCensusesMax) remembered_.pop_front();
   return &remembered_.emplace_back(std::move(count));
-}
-
-void DeadLetterCensus::Warn(const std::vector<std::string>& origins, const std::string& target,
-                            CallWarnings* warnings) {
-  const Count* const count = CountLettersIn(target);
-  if (count == nullptr) return;
-  const bool may_be_shared = count->is_partial || count->by_origin.size() > 1;
-  for (const std::string& origin : origins) {
-    const auto letters = count->by_origin.find(origin);
-    if (letters == count->by_origin.end()) continue;
-    const bool is_one = letters->second == 1;
-    warnings->Add(
-        kWarnDeadLettersElsewhere, origin,
-        absl::StrCat(count->is_partial ? "At least " : "", CountOf(letters->second, "dead letter"),
-                     is_one ? " waits in " : " wait in ", target,
-                     ". The command \"holdfast jobs move --queue ", ShellWord(target),
-                     " --to-origin\" runs ", is_one ? "it" : "them", " again",
-                     may_be_shared ? ", and also any dead letters of other queues there." : "."));
-  }
 }
 
 }  // namespace holdfast

@@ -3,8 +3,8 @@
 // It reads any replica, and gives no warning if that fails. So a dead letter queue whose shard is
 // down does not stop a call about another queue.
 //
-// Bounds: it examines the last 10,000 ready jobs of a dead letter queue, and 8 such queues for a
-// call. It remembers 16 counts while their jobs do not change, and a partial one for at least 5 s.
+// Bounds: it examines the last 10,000 ready jobs of a dead letter queue. It remembers 16 counts
+// while their jobs do not change, and a partial one for at least 5 s.
 // Thread-safety: thread-compatible, on a thread that may block.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_INSPECTION_DEAD_LETTER_CENSUS_H_
@@ -14,13 +14,11 @@
 #include <deque>
 #include <map>
 #include <string>
-#include <vector>
 
 #include "base/monotonic_time.h"
 #include "server/api/call_warnings.h"
 #include "server/auth/caller.h"
 #include "server/services/calls/blocking_engine.h"
-#include "server/services/metrics/queue_trends.h"
 
 namespace holdfast {
 
@@ -30,8 +28,6 @@ class DeadLetterCensus {
 
   // Warns if dead letters of the queue are ready, and the caller may inspect both queues.
   void WarnOfQueue(const auth::Caller& caller, const std::string& queue, CallWarnings* warnings);
-  // The same for all queues of a survey.
-  void WarnOfAll(const auth::Caller& caller, const QueueTrends& trends, CallWarnings* warnings);
 
  private:
   struct Count {
@@ -44,8 +40,6 @@ class DeadLetterCensus {
 
   // nullptr: the queue cannot be read. The result is valid until the next call.
   const Count* CountLettersIn(const std::string& queue);
-  void Warn(const std::vector<std::string>& origins, const std::string& target,
-            CallWarnings* warnings);
 
   BlockingEngine* const engine_;
   std::deque<Count> remembered_;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,18 +14,20 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/coding.h"
 #include "base/monotonic_time.h"
 #include "server/api/message_filter.h"
 #include "server/api/message_job.h"
+#include "server/api/message_view.h"
 #include "server/services/manage/inspection/job_scan.h"
 
 namespace holdfast {
 namespace {
 
 constexpr size_t kFailureQueuesMax = 20;
+// By their numbers in a page token.
+constexpr JobState kFailureStates[] = {JobState::kBuried, JobState::kDelayed, JobState::kReady};
 constexpr size_t kFailureGroupsShown = 200;
 constexpr size_t kFailureGroupsCounted = 10'000;
 constexpr size_t kRememberedGroupingsMax = 16;
@@ -61,6 +65,7 @@ v1::JobFilter FailedJobsFilter(const FailureCursor& cursor) {
 void FillFailureGroup(const GroupTally& tally, LogDuration shift, manage::v1::FailureGroup* out) {
   out->set_queue(tally.cursor->queue);
   out->set_state(ToMessage(tally.cursor->state));
+  out->set_origin_queue(tally.error.origin);
   out->set_type(tally.error.type);
   out->set_pattern(tally.error.pattern);
   out->set_jobs(tally.jobs);
@@ -73,28 +78,64 @@ void FillFailureGroup(const GroupTally& tally, LogDuration shift, manage::v1::Fa
 
 void PutFailureCursor(std::string* bytes, const FailureCursor& cursor) {
   PutBytes(bytes, cursor.queue);
-  PutFixed8(bytes, cursor.state == JobState::kDelayed ? 1 : 0);
+  PutFixed8(bytes,
+            static_cast<uint8_t>(std::ranges::find(kFailureStates, cursor.state) - kFailureStates));
   PutVarint(bytes, cursor.after.key);
   PutVarint(bytes, cursor.after.id);
   PutBytes(bytes, cursor.bound);
+  if (cursor.state == JobState::kReady) PutBytes(bytes, cursor.origin);
 }
 
-// The queues with the most failed jobs come first.
-std::vector<std::string> QueuesWithFailures(const auth::Caller& caller, const QueueTrends& trends) {
-  std::vector<std::pair<uint64_t, const std::string*>> ranked;
+// Takes the queues with the most failed jobs.
+FailureSources SourcesOfAll(const auth::Caller& caller, const QueueTrends& trends) {
+  std::set<std::string_view> targets;
+  for (const QueueTrend& queue : trends.queues) targets.insert(queue.sample.dead_letter_queue);
+  struct Ranked {
+    const std::string* name;
+    uint64_t jobs;
+    uint64_t letters;  // at most
+  };
+  std::vector<Ranked> ranked;
   for (const QueueTrend& queue : trends.queues) {
     const QueueSample& sample = queue.sample;
     const uint64_t jobs = sample.count(JobState::kBuried) +
                           std::min(sample.count(JobState::kDelayed), sample.totals.failures());
-    if (jobs > 0 && caller.May(auth::Permission::kInspect, sample.name))
-      ranked.emplace_back(jobs, &sample.name);
+    const bool is_target = targets.contains(sample.name) || sample.holds_letters;
+    const uint64_t letters = is_target ? sample.count(JobState::kReady) : 0;
+    if (jobs + letters > 0 && caller.May(auth::Permission::kInspect, sample.name))
+      ranked.push_back({&sample.name, jobs, letters});
   }
-  std::stable_sort(ranked.begin(), ranked.end(),
-                   [](const auto& a, const auto& b) { return a.first > b.first; });
-  std::vector<std::string> names;
-  names.reserve(ranked.size());
-  for (const auto& queue : ranked) names.push_back(*queue.second);
-  return names;
+  std::ranges::stable_sort(ranked, std::ranges::greater(),
+                           [](const Ranked& each) { return each.jobs + each.letters; });
+  FailureSources sources = {.omitted_queues =
+                                ranked.size() - std::min(ranked.size(), kFailureQueuesMax)};
+  ranked.resize(ranked.size() - sources.omitted_queues);
+  for (const Ranked& each : ranked) {
+    if (each.jobs > 0) sources.queues.push_back(*each.name);
+    if (each.letters > 0)
+      sources.letters.push_back({.queue = *each.name, .state = JobState::kReady});
+  }
+  return sources;
+}
+
+JobListQuery QueryOfFailures(const FailureCursor& cursor) {
+  // Retries are due soon, ahead of any backlog that is scheduled for later.
+  const SetOrder order =
+      cursor.state == JobState::kDelayed ? SetOrder::kAscending : SetOrder::kDescending;
+  const bool of_letters = cursor.state == JobState::kReady;
+  return {.queue = cursor.queue,
+          .state = cursor.state,
+          .after = cursor.after,
+          .payload_bytes_max = of_letters ? 1u : 0u,  // the payload has the origin
+          .stale = of_letters,
+          .order = order};
+}
+
+// nullopt: the cursor is not about this job.
+std::optional<ErrorGroup> ErrorGroupAt(const FailureCursor& cursor, const JobView& view) {
+  if (cursor.state != JobState::kReady) return ErrorGroupOf(view);
+  if (!cursor.origin.empty() && OriginOfLetter(view) != cursor.origin) return std::nullopt;
+  return ErrorGroupOfLetter(view);
 }
 
 Failure BadFailureToken() {
@@ -110,17 +151,22 @@ std::optional<std::vector<FailureCursor>> ParseFailureCursors(const std::string&
   for (ByteReader reader(bytes); !reader.Done();) {
     std::string_view queue;
     std::string_view bound;
-    uint8_t delayed = 0;
+    std::string_view origin;
+    uint8_t state = 0;
     SetKey after;
     reader.Bytes(&queue);
-    reader.Fixed8(&delayed);
+    reader.Fixed8(&state);
     reader.Varint(&after.key);
     reader.Varint(&after.id);
     reader.Bytes(&bound);
-    if (!reader.ok() || !IsValidQueueName(queue) || cursors.size() == 2 * kFailureQueuesMax)
+    if (state >= std::size(kFailureStates)) return std::nullopt;
+    if (kFailureStates[state] == JobState::kReady) reader.Bytes(&origin);
+    if (!reader.ok() || !IsValidQueueName(queue) ||
+        cursors.size() == std::size(kFailureStates) * kFailureQueuesMax) {
       return std::nullopt;
-    cursors.push_back({std::string(queue), delayed != 0 ? JobState::kDelayed : JobState::kBuried,
-                       after, std::string(bound)});
+    }
+    cursors.push_back({std::string(queue), kFailureStates[state], after, std::string(bound),
+                       std::string(origin)});
   }
   return cursors;
 }
@@ -140,40 +186,66 @@ std::optional<Failure> FailureGroups::Group(const auth::Caller& caller, const Qu
     }
     return Scan(*std::move(cursors), scan_limit, response);
   }
-  if (!request.queue().empty()) {
-    if (auto failure = QueryFailure(engine_->Ask(QueueQuery{request.queue()}))) return failure;
-    return FirstPage({request.queue()}, scan_limit, response);
-  }
-  std::vector<std::string> queues = QueuesWithFailures(caller, trends);
-  const size_t omitted = queues.size() - std::min(queues.size(), kFailureQueuesMax);
-  queues.resize(queues.size() - omitted);
-  std::optional<Failure> failure = FirstPage(queues, scan_limit, response);
-  response->set_omitted_queues(omitted);
-  return failure;
+  if (request.queue().empty()) return FirstPage(SourcesOfAll(caller, trends), scan_limit, response);
+  const QueueResult found = engine_->Ask(QueueQuery{request.queue()});
+  if (auto failure = QueryFailure(found)) return failure;
+  if (found.queues.empty()) return FailureOf(OutcomeCode::kQueueNotFound);
+  return FirstPage(SourcesOf(caller, found.queues.front()), scan_limit, response);
 }
 
-std::optional<Failure> FailureGroups::FirstPage(const std::vector<std::string>& queues,
-                                                uint32_t scan_limit,
+FailureSources FailureGroups::SourcesOf(const auth::Caller& caller, const QueueRecord& queue) {
+  FailureSources sources = {.queues = {queue.name}};
+  // The ready jobs of an ordinary queue are not worth a scan.
+  const FailureCursor own = {.queue = queue.name, .state = JobState::kReady};
+  std::vector<JobListQuery> ends(2, QueryOfFailures(own));
+  ends.front().order = SetOrder::kAscending;
+  if (std::ranges::any_of(engine_->AskAll(ends), [](const JobListResult& end) {
+        return !end.jobs.empty() && !OriginOfLetter(end.jobs.front()).empty();
+      })) {
+    sources.letters.push_back(own);
+  }
+  const std::string& target = queue.options.dead_letter_queue;
+  if (!target.empty() && target != queue.name && caller.May(auth::Permission::kInspect, target)) {
+    sources.letters.push_back({.queue = target, .state = JobState::kReady, .origin = queue.name});
+  }
+  return sources;
+}
+
+std::optional<Failure> FailureGroups::FirstPage(const FailureSources& sources, uint32_t scan_limit,
                                                 manage::v1::GroupFailuresResponse* response) {
   std::vector<QueueQuery> queries;
-  queries.reserve(queues.size());
-  for (const std::string& queue : queues) queries.emplace_back(QueueQuery{queue});
+  queries.reserve(sources.queues.size() + sources.letters.size());
+  for (const std::string& queue : sources.queues) queries.push_back({.queue = queue});
+  for (const FailureCursor& each : sources.letters)
+    queries.push_back({.queue = each.queue, .stale = true});
+  const std::vector<QueueResult> results = engine_->AskAll(queries);
   // Small sets come first, so that large ones get the part of the limit that they leave.
   std::multimap<uint64_t, FailureCursor> by_size;
   uint64_t jobs_hash = 0;
   uint64_t total = 0;
-  for (const QueueResult& result : engine_->AskAll(queries)) {
-    if (!result.status.ok()) return FailureOf(result.status);
-    if (result.queues.empty()) continue;
-    const QueueRecord& queue = result.queues.front();
-    for (const JobState state : {JobState::kBuried, JobState::kDelayed}) {
-      const uint64_t jobs = queue.counts[static_cast<size_t>(state)];
-      if (jobs > 0) by_size.emplace(jobs, FailureCursor{.queue = queue.name, .state = state});
-      jobs_hash += queue.hash_by_state[static_cast<size_t>(state)];
-      total += jobs;
-    }
+  uint64_t omitted = sources.omitted_queues;
+  const auto add = [&](const QueueResult& result, const FailureCursor& cursor) {
+    if (result.queues.empty()) return;
+    const auto state = static_cast<size_t>(cursor.state);
+    const uint64_t jobs = result.queues.front().counts[state];
+    if (jobs > 0) by_size.emplace(jobs, cursor);
+    jobs_hash += result.queues.front().hash_by_state[state];
+    total += jobs;
+  };
+  auto result = results.begin();
+  for (const std::string& queue : sources.queues) {
+    if (!result->status.ok()) return FailureOf(result->status);
+    add(*result, {.queue = queue, .state = JobState::kBuried});
+    add(*result++, {.queue = queue, .state = JobState::kDelayed});
   }
-  const std::string question = absl::StrCat(scan_limit, " ", absl::StrJoin(queues, " "));
+  for (const FailureCursor& cursor : sources.letters) {
+    if (!result->status.ok()) ++omitted;
+    add(*result++, cursor);
+  }
+  std::string question = absl::StrCat(scan_limit, " ", omitted);
+  for (const std::string& queue : sources.queues) absl::StrAppend(&question, " ", queue);
+  for (const FailureCursor& each : sources.letters)
+    absl::StrAppend(&question, "\n", each.queue, " ", each.origin);
   for (const Remembered& old : remembered_) {
     if (old.question == question &&
         (old.jobs_hash == jobs_hash || MonotonicTime::Now() < old.reused_until)) {
@@ -186,6 +258,7 @@ std::optional<Failure> FailureGroups::FirstPage(const std::vector<std::string>& 
   for (auto& entry : by_size) cursors.push_back(std::move(entry.second));
   if (auto failure = Scan(std::move(cursors), scan_limit, response)) return failure;
   response->set_total_jobs(total);
+  response->set_omitted_queues(omitted);
   std::erase_if(remembered_, [&](const Remembered& old) { return old.question == question; });
   if (remembered_.size() == kRememberedGroupingsMax) remembered_.pop_front();
   const auto costly = static_cast<int64_t>(
@@ -211,19 +284,15 @@ std::optional<Failure> FailureGroups::Scan(std::vector<FailureCursor> cursors, u
     JobMatcher matcher;
     if (JobMatcher::Parse(FailedJobsFilter(cursor), cursor.queue, &matcher) != nullptr)
       return BadFailureToken();
-    // Retries are due soon, ahead of any backlog that is scheduled for later.
-    const SetOrder order =
-        cursor.state == JobState::kBuried ? SetOrder::kDescending : SetOrder::kAscending;
     std::map<std::string, GroupTally> groups;
-    const JobScan scan = ScanJobs(
-        engine_,
-        {.queue = cursor.queue, .state = cursor.state, .after = cursor.after, .order = order},
-        matcher, share, [&](JobView& view) {
+    const JobScan scan =
+        ScanJobs(engine_, QueryOfFailures(cursor), matcher, share, [&](JobView& view) {
+          std::optional<ErrorGroup> error = ErrorGroupAt(cursor, view);
+          if (!error.has_value()) return true;
           ++ungrouped;
-          ErrorGroup error = ErrorGroupOf(view);
-          const std::string id = error.Id();
+          const std::string id = error->Id();
           if (groups.size() < kFailureGroupsCounted || groups.contains(id)) {
-            groups.try_emplace(id, GroupTally{&cursor, std::move(error)}).first->second.Add(view);
+            groups.try_emplace(id, GroupTally{&cursor, *std::move(error)}).first->second.Add(view);
           }
           return true;
         });

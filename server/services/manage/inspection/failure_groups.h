@@ -1,6 +1,9 @@
 // Answers GroupFailures. Open console pages share a first page for as long as its jobs do not
 // change. A large scan is also reused for 0.2 ms for each job, which bounds its share of the CPU.
 //
+// Dead letters are read from any replica, so a dead letter queue whose shard is down does not stop
+// a call about another queue.
+//
 // Bounds: 20 queues, 10,000 groups while scanning one of them, and 16 remembered answers.
 // Thread-safety: thread-compatible, on a thread that may block.
 
@@ -27,10 +30,18 @@ struct FailureCursor {
   std::string queue = {};
   JobState state = JobState::kBuried;
   SetKey after = {};
-  std::string bound = {};  // empty before the first page
+  std::string bound = {};   // empty before the first page
+  std::string origin = {};  // with kReady: only the dead letters of this queue. Empty: of any
 };
 // nullopt: GroupFailures did not return this token.
 std::optional<std::vector<FailureCursor>> ParseFailureCursors(const std::string& token);
+
+// Where to look for failed jobs.
+struct FailureSources {
+  std::vector<std::string> queues = {};     // for their buried and delayed jobs
+  std::vector<FailureCursor> letters = {};  // the ready jobs of dead letter queues
+  uint64_t omitted_queues = 0;
+};
 
 class FailureGroups {
  public:
@@ -50,7 +61,8 @@ class FailureGroups {
     manage::v1::GroupFailuresResponse response;
   };
 
-  std::optional<Failure> FirstPage(const std::vector<std::string>& queues, uint32_t scan_limit,
+  FailureSources SourcesOf(const auth::Caller& caller, const QueueRecord& queue);
+  std::optional<Failure> FirstPage(const FailureSources& sources, uint32_t scan_limit,
                                    manage::v1::GroupFailuresResponse* response);
   std::optional<Failure> Scan(std::vector<FailureCursor> cursors, uint32_t scan_limit,
                               manage::v1::GroupFailuresResponse* response);

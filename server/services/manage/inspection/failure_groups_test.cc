@@ -29,10 +29,12 @@ TEST(FailureGroupsTest, PageTokenCannotWidenPermissionsOrBounds) {
     std::string bytes;
     const Answer* answer;
   } cases[] = {
-      {CursorBytes("mine", 40), scanned},
-      {CursorBytes("mine", 41), invalid},
+      {CursorBytes("mine", 60), scanned},
+      {CursorBytes("mine", 61), invalid},
       {CursorBytes("mine") + CursorBytes("theirs"), &AnswerFor(OutcomeCode::kQueueNotFound)},
       {CursorBytes("mine").substr(0, 7), invalid},
+      {CursorBytes("mine").replace(5, 1, "\3"), invalid},
+      {CursorBytes("mine").replace(5, 1, "\2"), invalid},  // dead letters without an origin
       {CursorBytes("not a name"), invalid},
   };
   const auth::Caller caller(

@@ -73,6 +73,9 @@ void FillSubscriberWaits(std::span<const PushSnapshot> shards, const std::string
       pace->set_slowed(view.is_slowed);
       pace->set_paced(view.is_paced);
       pace->set_unfinished_responses(view.unfinished);
+      pace->set_failures_in_a_row(view.failures_in_a_row);
+      pace->set_throttled(view.is_throttled);
+      pace->set_reason(view.reason);
       if (view.condition == SubscriberCondition::kFlowing) continue;
       manage::v1::NodeSubscriberWait* const added = out->add_subscribers();
       added->set_name(view.name);
@@ -139,7 +142,10 @@ void MergeNodeWaits(const manage::v1::NodeWaits& waits, WorkerFacts* facts) {
                             .in_flight = each.in_flight(),
                             .is_slowed = each.slowed(),
                             .is_paced = each.paced(),
-                            .unfinished = each.unfinished_responses()});
+                            .unfinished = each.unfinished_responses(),
+                            .failures_in_a_row = each.failures_in_a_row(),
+                            .is_throttled = each.throttled(),
+                            .reason = each.reason()});
   }
   facts->unmatched_jobs += waits.unmatched_jobs();
 }

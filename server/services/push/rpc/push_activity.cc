@@ -31,7 +31,8 @@ bool FillSubscriberActivity(const std::string& name, const WorkerFacts& facts, L
   out->set_subscriber(name);
   out->set_limit(pace->limit);
   out->set_in_flight(pace->in_flight);
-  out->set_paced(pace->is_paced);
+  out->set_paced(pace->is_paced && !pace->is_failing());
+  if (pace->is_failing()) out->set_reason(pace->reason);
   out->set_unfinished_responses(pace->unfinished);
   const SubscriberWait* const wait = WaitOfSubscriber(name, facts);
   if (wait == nullptr) return true;
@@ -51,6 +52,8 @@ void FillPushProgress(const PushBacklog& backlog, const WorkerFacts& facts,
     added->set_subscriber(subscriber.name);
     added->set_jobs(subscriber.jobs);
     FillSpan(subscriber.lag, added->mutable_lag());
+    added->set_missed_jobs(subscriber.missed_jobs);
+    added->set_missed_reason(subscriber.missed_reason);
   }
   out->set_estimated(backlog.is_estimate);
   out->set_unmatched_jobs(facts.unmatched_jobs);
