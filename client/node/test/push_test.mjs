@@ -125,6 +125,7 @@ test('a hold is shown', async () => {
   assert.deepEqual((await hf.getPush('i')).activities, []);
   const { progress } = await hf.getPush('i', { showActivity: true });
   assert.equal(progress.backlogs[0].jobs, 1);
+  assert.equal(progress.backlogs[0].missedJobs, 0);
 });
 
 test('statuses follow answers and acknowledgements', async () => {

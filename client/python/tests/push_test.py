@@ -154,7 +154,7 @@ class PushTest(NodeTest):
         self.assertEqual(self.hf.get_push(self.queue).activities, [])
         self.assertIsNone(self.hf.get_push(self.queue).progress)
         (backlog,) = self.hf.get_push(self.queue, show_activity=True).progress.backlogs
-        self.assertEqual((backlog.subscriber, backlog.jobs), ("busy", 1))
+        self.assertEqual((backlog.subscriber, backlog.jobs, backlog.missed_jobs), ("busy", 1, 0))
 
     def test_statuses_follow_answers_and_acknowledgements(self):
         self.hf.update_queue(self.queue, retry_policy=RetryPolicy(max_attempts=1))

@@ -35,7 +35,7 @@ export interface SubscriberActivity {
   /** The end of the hold that it has asked for. `resumeQueue` ends the hold sooner. */
   holdEndsAt: Date | undefined;
   downSince: Date | undefined;
-  /** Its last failure, while it is on hold or down. */
+  /** Its last failure, while it is on hold, down or failing. */
   reason: string;
   /** The adaptive pace allows no further request now, although the concurrency would. */
   paced?: boolean;
@@ -49,6 +49,10 @@ export interface SubscriberBacklog {
   jobs: number;
   /** The longest time for which one of them has been due, in milliseconds. */
   lag: number;
+  /** The jobs that it has failed for good, and that still wait for other subscribers. */
+  missedJobs?: number;
+  /** The latest failure among them. */
+  missedReason?: string;
 }
 
 /** How far a queue's subscribers are with its jobs. */
@@ -147,10 +151,12 @@ function toActivity(activity: ActivityMessage): SubscriberActivity {
 
 function toProgress(progress: ProgressMessage): PushProgress {
   return {
-    backlogs: (progress.backlogs ?? []).map(({ subscriber = '', jobs = 0n, lag }) => ({
-      subscriber,
-      jobs: Number(jobs),
-      lag: fromDuration(lag),
+    backlogs: (progress.backlogs ?? []).map((backlog) => ({
+      subscriber: backlog.subscriber ?? '',
+      jobs: Number(backlog.jobs ?? 0),
+      lag: fromDuration(backlog.lag),
+      missedJobs: Number(backlog.missedJobs ?? 0),
+      missedReason: backlog.missedReason ?? '',
     })),
     estimated: progress.estimated ?? false,
     unmatchedJobs: Number(progress.unmatchedJobs ?? 0),

@@ -98,7 +98,7 @@ class SubscriberActivity:
 
     limit: how many requests it may have in flight. It adapts, from 1 up to the concurrency.
     hold_ends_at: the end of the hold that it has asked for, or None. resume_queue ends it sooner.
-    down_since: None unless it is down. reason: its last failure, while it is on hold or down.
+    down_since: None unless it is down. reason: its last failure, while on hold, down or failing.
     paced: the adaptive pace allows no further request now, although the concurrency would.
     unfinished_responses: 2xx responses without a length that did not end cleanly.
     """
@@ -118,11 +118,15 @@ class SubscriberBacklog:
     """The jobs that a subscriber has yet to receive.
 
     lag: the longest time for which one of them has been due, in seconds.
+    missed_jobs: those that it has failed for good, and that still wait for other subscribers.
+    missed_reason: the latest failure among them.
     """
 
     subscriber: str
     jobs: int
     lag: float
+    missed_jobs: int = 0
+    missed_reason: str = ""
 
 
 @dataclass(frozen=True)
@@ -272,7 +276,9 @@ def _to_progress(answer: Any) -> PushProgress | None:
         return None
     progress = answer.progress
     backlogs = [
-        SubscriberBacklog(one.subscriber, one.jobs, from_proto(one.lag))
+        SubscriberBacklog(
+            one.subscriber, one.jobs, from_proto(one.lag), one.missed_jobs, one.missed_reason
+        )
         for one in progress.backlogs
     ]
     return PushProgress(backlogs, progress.estimated, progress.unmatched_jobs)
