@@ -237,6 +237,19 @@ async function holdIsShownAndEnded() {
   await waitUntil(() => holdsToAskFor < 0);
 }
 
+async function missedJobsAreShown() {
+  const queue = 'missed';
+  const subscribers = [404, 202].map((code) => ({ url: `http://${address}/${code}` }));
+  await server.call('Push/UpdatePush', {
+    queue,
+    settings: { subscribers, no_retry_statuses: [404], ack_later: true, ack_time: '3600s' },
+  });
+  await server.enqueue(queue, ['x', 'y', 'z']);
+  await user.open('queue', { queue });
+  await user.sees(/missed\s+3 jobs/, user.row('/404'));
+  await user.sees(/failing\s*HTTP 404/, user.row('/404'));
+}
+
 async function statusesStayTextOnAPhone() {
   const queue = 'fanned';
   const name = `name${MARKUP}`.padEnd(200, 'W');
@@ -325,6 +338,7 @@ describe('push in the console', () => {
   it('shows and rotates the secret', secretIsShownAndRotated);
   it('edits the newer settings, and the secret of one subscriber', newerSettingsAreEdited);
   it('shows a hold, and ends it', holdIsShownAndEnded);
+  it('shows a subscriber that fails, and the jobs that it has missed', missedJobsAreShown);
   it("shows each subscriber's status as text, and fits a phone", statusesStayTextOnAPhone);
   it('gives a viewer no secrets', viewerGetsNoSecrets);
 });

@@ -62,10 +62,14 @@ it('warns of a move before it is confirmed, as text', async () => {
   await user.confirm('Cancel');
 });
 
-it('counts dead letters among the failures', async () => {
+it('groups dead letters among the failures, and sends them back', async () => {
   await server.cli('queue', 'set', 'mail', '--ttl', '1s', '--dead-letter-queue', 'dead');
   await server.enqueue('mail', ['a', 'b']);
   await server.readyJobs('dead', 2);
   await user.open('failures', { queue: 'mail' });
-  await user.sees('2 dead letters wait in dead.', page.locator('main'));
+  await user.sees('its time to live ended', page.locator('main'));
+  await user.sees('Dead letters from mail', page.locator('main'));
+  await user.click('Send back');
+  await user.confirm('Send back up to 2 jobs of dead');
+  await user.sees('See task', page.locator('main'));
 });

@@ -9,7 +9,7 @@ import { link } from './elements.js';
  */
 export function problemLink({ kind, queue }) {
   if (!queue) return link(href('cluster'), 'See cluster');
-  if (kind === 'queue_failing' || kind === 'queue_buried')
+  if (['queue_failing', 'queue_buried', 'queue_dead_letters'].includes(kind))
     return link(href('failures', { queue }), 'See failures');
   if (['queue_no_workers', 'worker_stuck', 'workers_too_old'].includes(kind))
     return link(href('workers', { queue }), 'See workers');

@@ -61,7 +61,9 @@ function actions(group) {
     });
   show(
     cell,
-    button('Retry', start('retry'), 'primary'),
+    group.origin_queue
+      ? button('Send back', start('return'), 'primary')
+      : button('Retry', start('retry'), 'primary'),
     button('Move', start('move')),
     button('Delete', start('delete'), 'danger'),
   );
@@ -78,7 +80,14 @@ const COLUMNS = [
       type && h('p', {}, pattern),
     ],
   },
-  { title: 'Queue', kind: 'text', cell: ({ queue }) => queueLink(queue) },
+  {
+    title: 'Queue',
+    kind: 'text',
+    cell: ({ queue, origin_queue }) => [
+      queueLink(queue),
+      origin_queue && note('Dead letters from ', queueLink(origin_queue)),
+    ],
+  },
   { title: 'Jobs', kind: 'number', cell: countLink },
   { title: 'First seen', cell: ({ first_time }) => time(first_time) },
   { title: 'Last seen', cell: ({ last_time }) => time(last_time) },
@@ -131,7 +140,7 @@ function coverage({
     'p',
     { class: 'muted' },
     `${plural(groups.length, 'error')} in ${plural(scanned_jobs, 'job')} examined`,
-    next_page_token ? `, out of ${number(total_jobs)} buried and delayed jobs. ` : '. ',
+    next_page_token ? `, out of ${number(total_jobs)}. ` : '. ',
     Number(ungrouped_jobs) > 0 && `Rarer errors account for ${plural(ungrouped_jobs, 'job')}. `,
     Number(omitted_queues) > 0 &&
       link(

@@ -50,7 +50,7 @@ const SUBSCRIBER_COLUMNS = [
 ];
 
 /**
- * Why a subscriber gets no requests, if it is on hold or down.
+ * A subscriber's trouble, if it is on hold, down or failing.
  * @param {string} queue
  * @param {Api.SubscriberActivity} activity
  */
@@ -58,6 +58,7 @@ function standstill(queue, { hold_end_time, down_time, reason }) {
   return [
     hold_end_time && note(badge('on hold', 'warning'), ' Ends ', time(hold_end_time)),
     down_time && note(badge('down', 'bad'), ' Began ', time(down_time)),
+    reason && !hold_end_time && !down_time && note(badge('failing', 'bad')),
     reason && note(h('bdi', {}, reason)),
     hold_end_time && button('End hold', () => endHolds(queue)),
   ];
@@ -76,7 +77,14 @@ function backlogColumn(progress) {
       const backlog = progress?.backlogs.find(({ subscriber }) => subscriber === name);
       if (!backlog) return undefined;
       const lag = seconds(backlog.lag);
-      return [about + plural(backlog.jobs, 'job'), lag >= 1 && note(`Lag ${atLeast}${span(lag)}`)];
+      return [
+        about + plural(backlog.jobs, 'job'),
+        lag >= 1 && note(`Lag ${atLeast}${span(lag)}`),
+        Number(backlog.missed_jobs) > 0 && [
+          note(badge('missed', 'bad'), ` ${about}${plural(backlog.missed_jobs, 'job')}`),
+          note(h('bdi', {}, backlog.missed_reason)),
+        ],
+      ];
     },
   };
 }
