@@ -20,7 +20,7 @@ absl::Status NodeLacks(const std::string& feature) {
       absl::StrCat("the node's version does not support ", feature, "; upgrade all nodes first"));
 }
 
-// 16 hexadecimal digits, after a "g" unless an earlier version made the id.
+// 16 hexadecimal digits, after a "g", or an "x" for dead letters. Earlier versions had no letter.
 bool LooksLikeFailureGroupId(std::string_view text) {
   if (text.starts_with('g') || text.starts_with('x')) text.remove_prefix(1);
   return text.size() == 16 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;

@@ -265,7 +265,7 @@ bool RejectsRequests(const SubscriberPace& pace) { return pace.is_throttled || p
 
 // Follows the name of such a subscriber.
 std::string ClauseOfRejections(const SubscriberPace& pace) {
-  return absl::StrCat(pace.is_throttled ? " has lately asked for a pause" : " is failing", " (",
+  return absl::StrCat(pace.is_throttled ? " has recently asked for a pause" : " is failing", " (",
                       pace.reason, "), so more requests would not help");
 }
 
