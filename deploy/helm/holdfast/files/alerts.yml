@@ -134,6 +134,15 @@ groups:
             disk while the other nodes are healthy. For a single node, keep your last backup. See
             docs/troubleshooting.md.
 
+      - alert: HoldfastSecondCluster
+        expr: max by (job, namespace) (holdfast_problems{kind="second_cluster"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A recovered node of {{ $labels.job }} and nodes of its old cluster are both running."
+          description: >-
+            Both clusters may hand out the same jobs. `holdfast problems` names the nodes. Stop one cluster, and
+            keep the data directories of both. See docs/troubleshooting.md.
+
       - alert: HoldfastDiskSick
         expr: max by (job, namespace, member) (holdfast_member_ailment{kind="disk_sick"}) > 0
         for: 1m
@@ -301,6 +310,7 @@ groups:
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
           unless on (job, namespace, queue) holdfast_queue_held == 1
           unless on (job, namespace, queue) holdfast_queue_waits_for_groups == 1
+          unless on (job, namespace, queue) holdfast_queue_holds_dead_letters == 1
           unless on (job, namespace, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
@@ -354,7 +364,8 @@ groups:
           summary: "A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}."
           description: >-
             Run `holdfast why '{{ $labels.queue }}'`. The workers may be too slow or the rate limit too low. The job may also
-            be waiting for its group, or behind more urgent jobs.
+            be waiting for its group, or behind more urgent jobs. In a dead letter queue, `holdfast failures` shows
+            why the jobs failed.
 
       - alert: HoldfastQueueGrowing
         expr: |
@@ -532,6 +543,16 @@ groups:
             Run `holdfast why '{{ $labels.queue }}'`. The subscriber may be slow, down or on hold. The queue's concurrency or
             its adaptive pace may also hold the jobs back.
 
+      - alert: HoldfastSubscriberFailing
+        expr: max by (job, namespace) (holdfast_problems{kind="subscriber_failing"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A subscriber of {{ $labels.job }} fails its requests, or has missed jobs."
+          description: >-
+            `holdfast problems` names the subscriber and its last error. Fix the receiver, and then retry the
+            failed jobs. Subscribers that already have a job do not get it again.
+
       - alert: HoldfastWorkerOnTopic
         expr: max by (job, namespace) (holdfast_problems{kind="worker_on_topic"}) > 0
         labels: {severity: warning}
@@ -638,6 +659,26 @@ groups:
           description: >-
             `holdfast problems` names the token. Create a new one, give it to the clients, and revoke the old
             one. See docs/security.md.
+
+      - alert: HoldfastTokensDiffer
+        expr: max by (job, namespace) (holdfast_problems{kind="tokens_differ"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} accept different file tokens."
+          description: >-
+            A token that you replaced or removed may still work on some nodes. `holdfast problems` names the
+            token and the nodes. Update their --tokens-dir. See docs/security.md.
+
+      - alert: HoldfastStartBlocked
+        expr: max by (job, namespace) (holdfast_problems{kind="start_blocked"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} would not start again."
+          description: >-
+            The node runs, but its settings, or a file that it needs, are unusable now. `holdfast problems` names
+            the node and the file. Repair it before the node restarts.
 
       - alert: HoldfastLogLinesDropped
         expr: max by (job, namespace) (holdfast_problems{kind="log_lines_dropped"}) > 0
