@@ -24,6 +24,7 @@
 #include "server/api/message_group.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/unmatched_label.h"
 #include "server/services/outbox/arrivals.h"
@@ -393,8 +394,9 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
       MarkIfOriginal(job);
-      const std::optional<JobId> old_id = IdInRestoreKey(cluster_id_, job.dedup_key());
-      if (old_id && !job.dedup_key().starts_with(key_prefix_)) listed_copies_.insert(*old_id);
+      for (const JobId id : IdsInRestoreKey(cluster_id_, job.dedup_key())) {
+        listed_copies_[id] |= !job.dedup_key().starts_with(key_prefix_);
+      }
       listed->push_back(job.id());
     }
     request.set_page_token(page->next_page_token());
@@ -403,7 +405,7 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
 }
 
 absl::StatusOr<bool> QueueRestorer::HasOtherCopy(const Target& target, JobId id) const {
-  if (listed_copies_.contains(id)) return true;
+  if (const auto copy = listed_copies_.find(id); copy != listed_copies_.end()) return copy->second;
   for (uint32_t round = round_ - 1; round > 0 && target.had_jobs; --round) {
     v1::PeekRequest request;
     request.set_view(v1::JOB_VIEW_BASIC);
@@ -493,14 +495,19 @@ absl::Status QueueRestorer::AddHeldBack(uint64_t end) {
 }
 
 absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload) {
-  if (job->still_there) {
+  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
+  const std::vector<JobId> earlier = IdsInRestoreKey(cluster_id_, view.dedup_key);
+  if (job->still_there || (!earlier.empty() && listed_copies_.contains(earlier.back()))) {
     ++counts_.still_there;
     if (job->batch != nullptr) job->batch->NoteKnown();
     return absl::OkStatus();
   }
   if (LeaveOutIfInWorkflow(*job)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   v1::JobSpec spec = ToSpec(*job, view);
+  if (!earlier.empty()) {
+    SetRestoreKey(RestoreKeyPrefix(cluster_id_, round_, earlier.back()),
+                  absl::StrCat(job->id.value()), &spec);
+  }
   if (const auto held = held_until_.find(job->group); held != held_until_.end()) {
     job->target->held_groups[spec.group()] = LeftUntil(held->second, wall_shift_, holds_found_);
   }
@@ -534,7 +541,7 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
   *target->request.add_jobs() = std::move(spec);
   const Provenance provenance = ProvenanceOfSaved(view);
   losses.origin = provenance.origin.has_value() || provenance.ended_batch.has_value();
-  losses.key = !view.dedup_key.empty();
+  losses.key = !view.dedup_key.empty() && !view.dedup_key.starts_with(kRestoreKeyPrefix);
   target->losses.push_back(losses);
   largest_unsent_bytes_ = std::max(unsent_jobs_ == 0 ? 0 : largest_unsent_bytes_, payload.size());
   ++unsent_jobs_;

@@ -70,7 +70,7 @@ class QueueRestorer final : public BackupVisitor {
   struct Counts {
     uint64_t restored = 0;
     uint64_t restored_before = 0;  // by an earlier run of this round
-    uint64_t still_there = 0;      // the queue has the original, or another round's copy
+    uint64_t still_there = 0;      // the queue has the original, or a copy with another key
     uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
     uint64_t origins_lost = 0;     // restored jobs whose payload had a Provenance
     uint64_t oversized = 0;        // left out
@@ -222,7 +222,8 @@ class QueueRestorer final : public BackupVisitor {
   std::deque<RestoredBatch> batches_;
   std::map<JobId, SavedOutboxEntry> outbox_entries_;
   std::set<std::string> push_queues_;  // all in the backup
-  std::set<JobId> listed_copies_;      // the old ids of the other rounds' jobs
+  // The ids of which the queues have copies. True: this run's key would not find that copy.
+  std::map<JobId, bool> listed_copies_;
 
   // Of the current shard.
   std::map<QueueId, Target*> shard_targets_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -74,13 +73,20 @@ std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round) {
                       round == 1 ? "" : absl::StrCat("/", round), ":");
 }
 
-std::optional<JobId> IdInRestoreKey(std::string_view cluster_id, std::string_view key) {
+std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round, JobId first) {
+  return absl::StrCat(kRestoreKeyPrefix, std::string(cluster_id), "/", round, "/", first.value(),
+                      ":");
+}
+
+std::vector<JobId> IdsInRestoreKey(std::string_view cluster_id, std::string_view key) {
   const std::vector<std::string> parts = absl::StrSplit(std::string(key), ':');
+  if (parts.size() != 3 || !key.starts_with(kRestoreKeyPrefix)) return {};
+  const std::vector<std::string> source = absl::StrSplit(parts[1], '/');  // cluster, round, first
   uint64_t id = 0;
-  const bool matches = parts.size() == 3 && key.starts_with(kRestoreKeyPrefix) &&
-                       parts[1].substr(0, parts[1].find('/')) == cluster_id &&
-                       absl::SimpleAtoi(parts[2], &id);
-  return matches ? std::optional(JobId(id)) : std::nullopt;
+  if (source[0] != cluster_id || !absl::SimpleAtoi(parts[2], &id)) return {};
+  std::vector<JobId> ids = {JobId(id)};
+  if (source.size() == 3 && absl::SimpleAtoi(source[2], &id)) ids.emplace_back(id);
+  return ids;
 }
 
 void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec) {

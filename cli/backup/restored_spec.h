@@ -6,9 +6,9 @@
 #define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "base/types.h"
@@ -35,8 +35,11 @@ v1::JobSpec SpecOfPayload(const PayloadView& payload);
 v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
 // The start of the dedup keys that one round of restores gives to the jobs of a cluster's backups.
 std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round);
-// The old id of a job with such a key, from any round. nullopt for any other key.
-std::optional<JobId> IdInRestoreKey(std::string_view cluster_id, std::string_view key);
+// The same for a job that was itself a restored copy of `first` when the backup was taken.
+std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round, JobId first);
+// The jobs that a job with this key is a copy of, in any round. Empty for any other key. The last
+// is the oldest.
+std::vector<JobId> IdsInRestoreKey(std::string_view cluster_id, std::string_view key);
 // Replaces the job's dedup key with one that keeps its round from adding it again. `name`
 // stands for the job in the cluster that was backed up.
 void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec);

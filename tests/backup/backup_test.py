@@ -313,6 +313,20 @@ class Queues(Case):
         self.assertEqual(self.restore(new, "mail", "--round", "2"), {"restored": 6})
         self.assertEqual(self.restore(new, "mail"), {"still_there": 6})
 
+    def test_backups_from_before_and_after_a_restore_add_a_job_once(self) -> None:
+        server = self.lab.start("source", "--shards", "1").wait_ready()
+        server.enqueue("mail", {"body": b"once"})
+        self.lab.back_up(server, "backup")
+        server.call("PurgeQueue", queue="mail")
+        self.restore(server, "mail")
+        self.lab.back_up(server, "later")
+        for number, order in (2, ("later", "backup")), (3, ("backup", "later")):
+            server.call("PurgeQueue", queue="mail")
+            for name in order:
+                self.lab.run("backup", "restore", name, "--endpoint", server.address,
+                             "--queue", "mail", "--round", number)
+                self.assertEqual([job.body for job in server.jobs("mail")], [b"once"], order)
+
     def test_job_that_changes_state_during_the_restore_is_not_doubled(self) -> None:
         server = self.lab.start("source", "--shards", "1").wait_ready()
         server.enqueue("mail", {"body": b"lost"}, {"body": b"running"})
