@@ -137,7 +137,7 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
   PrintMonitorList(context, list, rows, "no failed jobs\n");
   if (has_letters) {
     NoteOmission(
-        "to run a group of dead letters again: "
+        "to run a group of dead letters again, fill in its row's QUEUE and GROUP: "
         "holdfast jobs move --queue QUEUE --to-origin --match group=GROUP");
   }
   if (!response->next_page_token().empty()) {

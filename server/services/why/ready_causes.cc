@@ -365,6 +365,12 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
     cause.kind = WaitKind::kNoWorker;
     cause.message = "no worker is taking jobs from the queue" + ClauseOfCredits(workers);
     cause.needs_action = true;
+    if (facts.holds_letters) {
+      const std::string queue = ShellWord(facts.queue_name);
+      cause.message = "the queue holds dead letters, and no worker is taking them";
+      cause.remedy = {"holdfast jobs move --queue " + queue + " --to-origin",
+                      "They run again, so first see their errors: holdfast failures " + queue};
+    }
   } else {
     cause.message = workers.lacking_credits > 0 ? "some workers are"
                     : workers.active == 0       ? "the queue's workers are"

@@ -91,7 +91,7 @@ class TaskWarningsTest(WhyCase):
         shown = self.cli("failures", "q")
         self.assertIn("boom (dead letters from q)", shown.stdout)
         (group,) = self.ask("failures", "q")
-        command = shown.stderr.split("again: ")[1].strip().replace("QUEUE", "'dead$1'")
+        command = shown.stderr.split("GROUP: ")[1].strip().replace("QUEUE", "'dead$1'")
         command = command.replace("GROUP", group["filter"]["error_group"])
         self.assertEqual(self.in_background(command + " --yes").wait(), 0)
         self.assertEqual((self.counts("q"), self.counts("dead$1")), ({"ready": 2}, {"ready": 3}))
@@ -107,6 +107,9 @@ class TaskWarningsTest(WhyCase):
         self.assertEqual(kinds(), {"queue_dead_letters": "PROBLEM_SEVERITY_NOTICE",
                                    "queue_late": "PROBLEM_SEVERITY_WARNING"})
         self.node.await_metric('holdfast_queue_holds_dead_letters{queue="dead$1"}', 1)
+        why = self.cli("why", "dead$1").stdout
+        self.assertIn("holdfast jobs move --queue 'dead$1' --to-origin", why)
+        self.assertNotIn("holdfast work", why)
         self.add("dead$1")
         self.node.wait_until(lambda: "queue_no_workers" in kinds())
 
