@@ -205,7 +205,7 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
       cluster, "move", "Changes the address at which the other nodes reach a node", move,
       [context](const ClusterArguments& arguments) { RunMoveMember(context, arguments); });
   command->add_option("ADDRESS", move->address, "HOST:PORT")->required();
-  AddYesFlag(command, &move->yes);
+  command->add_flag("--yes", move->yes, "Do not ask, and move the node even if queues then stop");
 
   auto transfer = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "transfer", "Makes a node the leader of all its shards, or of some",

@@ -52,21 +52,20 @@ void SayIfOtherStatesMatch(CliContext* context, const v1::ListJobsRequest& selec
   const v1::QueueCounts& counts = queue->counts();
   std::vector<std::string> parts;
   const char* advice = "";
-  for (const auto& [state, jobs] : {std::pair(v1::JOB_STATE_DELAYED, counts.delayed()),
+  for (const auto& [state, jobs] : {std::pair(v1::JOB_STATE_READY, counts.ready()),
+                                    std::pair(v1::JOB_STATE_DELAYED, counts.delayed()),
                                     std::pair(v1::JOB_STATE_RESERVED, counts.reserved()),
                                     std::pair(v1::JOB_STATE_BURIED, counts.buried())}) {
+    if (state == selection.state()) continue;
     const std::string count = CountInOtherState(selection, state, jobs, &context->client());
     if (count.empty()) continue;
     parts.push_back(absl::StrCat(count, " ", StateText(state)));
-    if (state == v1::JOB_STATE_BURIED)
-      advice = ". Without --state, jobs delete deletes the buried ones";
+    if (state == v1::JOB_STATE_BURIED) advice = ". By default, jobs delete deletes the buried ones";
   }
   if (parts.empty()) return;
   std::fflush(stdout);
-  std::fprintf(
-      stderr,
-      "holdfast: these are only the ready jobs. Also matching: %s. To see them, use --state%s\n",
-      absl::StrJoin(parts, ", ").c_str(), advice);
+  std::fprintf(stderr, "holdfast: without --state, this covers only %s jobs. Also matching: %s%s\n",
+               StateText(selection.state()).c_str(), absl::StrJoin(parts, ", ").c_str(), advice);
 }
 
 }  // namespace holdfast

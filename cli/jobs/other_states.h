@@ -1,4 +1,4 @@
-// Names the jobs that a list or a count has left out, because it got no --state.
+// Names the jobs that a command has left out, because it got no --state.
 //
 // Bounds: one call for the queue. With a filter, one more for each state that has jobs, which
 // examines up to 100,000 of them. Thread-safety: as the context.
@@ -11,8 +11,8 @@
 
 namespace holdfast {
 
-// Says on standard error how many jobs match `selection` but are not ready, if there are any. It
-// ignores errors, and never changes the exit code.
+// Says on standard error how many jobs match `selection` in the other states, if there are any.
+// It ignores errors, and never changes the exit code.
 void SayIfOtherStatesMatch(CliContext* context, const v1::ListJobsRequest& selection);
 
 }  // namespace holdfast

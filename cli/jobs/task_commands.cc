@@ -24,6 +24,7 @@
 #include "cli/flags/missing_hints.h"
 #include "cli/flags/node_checks.h"
 #include "cli/flags/queue_forms.h"
+#include "cli/jobs/other_states.h"
 #include "cli/output/missing_shards.h"
 #include "cli/output/progress.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
@@ -126,9 +127,10 @@ void ShowTask(CliContext* context, const std::string& id) {
   if (const auto task = FetchTask(context, id)) PrintTask(context, *task);
 }
 
-void AwaitTask(CliContext* context, const std::string& id) {
+// True if the task is done, but has changed no job.
+bool AwaitTask(CliContext* context, const std::string& id) {
   std::optional<manage::v1::Task> task = FetchTask(context, id);
-  if (!task.has_value()) return;
+  if (!task.has_value()) return false;
   WarnOfTask(*task);
   const std::string warning = task->warning();
   Progress progress("jobs examined", task->total_jobs());
@@ -142,9 +144,10 @@ void AwaitTask(CliContext* context, const std::string& id) {
     absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(200));
   }
   progress.End();
-  if (!task.has_value()) return;
+  if (!task.has_value()) return false;
   PrintTask(context, *task, warning);
   if (task->state() != manage::v1::TASK_STATE_DONE) context->SetExit(kExitRefused);
+  return task->state() == manage::v1::TASK_STATE_DONE && task->changed_jobs() == 0;
 }
 
 void CancelTask(CliContext* context, const std::string& id) {
@@ -257,7 +260,14 @@ void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
   std::fprintf(stderr,
                "holdfast: the task runs on the server. To stop it: holdfast task cancel %s\n",
                Printable(task->id()).c_str());
-  AwaitTask(context, task->id());
+  if (!AwaitTask(context, task->id()) || !arguments.state.empty() || !arguments.jobs.empty())
+    return;
+  v1::ListJobsRequest selection;
+  selection.set_queue(request.spec().queue());
+  selection.set_state(request.spec().state());
+  *selection.mutable_filter() = request.spec().filter();
+  selection.mutable_filter()->clear_bound();  // It belongs to one state.
+  SayIfOtherStatesMatch(context, selection);
 }
 
 }  // namespace

@@ -117,9 +117,9 @@ void PauseInAllQueues(CliContext* context, v1::UpdateGroupRequest request) {
     context->Fail(
         absl::NotFoundError("there is no queue that you may inspect, so nothing was paused"));
   } else if (pauses) {
-    std::fputs(has_jobs ? "holdfast: the pause does not cover queues that are created later\n"
-                        : "holdfast: the group has no jobs. If you expected some, check its name\n",
-               stderr);
+    std::fputs("holdfast: the pause does not cover queues that are created later\n", stderr);
+    if (has_jobs) return;
+    std::fputs("holdfast: the group has no jobs. If you expected some, check its name\n", stderr);
   } else if (json["changed"].empty()) {
     context->Say(absl::StrCat("group ", ShellWord(request.group()), " is not paused in any queue"));
   }

@@ -63,6 +63,8 @@ class QueueFormsTest(HabitsCase):
                 self.assertRegex(self.error(f"jobs {command} mail {flags}", 0), f": {others}")
             for flags in "--group c", "--state ready", "--state buried":
                 self.assertEqual(self.error(f"jobs {command} mail {flags}", 0), "")
+        self.assertIn("only buried jobs. Also matching: 1 ready\n",
+                      self.error("jobs delete mail --group c --yes", 0))
         self.assertIn("up to 3 buried", self.error("jobs list mail --group a --stale", 0))
 
     def test_a_key_deletes_one_job_in_either_form(self) -> None:
