@@ -42,9 +42,10 @@ constexpr std::string_view kShareableEvents[] = {
     "jwt_keys_loaded", "link_broken", "member_caught_up", "member_connected", "member_lagging",
     "member_lost", "member_refused", "notify_failed", "plaintext_listener", "problem_ended",
     "queue_recovered", "quorum_lost", "quorum_recovered", "recovery_refused", "recovery_waiting",
-    "replica_dropped", "second_cluster", "settings_changed", "settings_need_restart", "settings_reloaded",
-    "shard_recovered", "slow_sync", "standby_protected", "standby_unprotected", "task_ended",
-    "tls_expiring", "tls_refused", "tls_reload_failed", "tls_reloaded", "token_files_loaded"};
+    "replica_dropped", "second_cluster", "settings_changed", "settings_need_restart",
+    "settings_reloaded", "shard_recovered", "slow_sync", "standby_protected",
+    "standby_unprotected", "task_ended", "tls_expiring", "tls_refused", "tls_reload_failed",
+    "tls_reloaded", "token_files_loaded"};
 
 // Fields with a number are always safe.
 constexpr std::string_view kShareableFields[] = {

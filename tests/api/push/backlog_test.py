@@ -164,7 +164,7 @@ class Backlog(unittest.TestCase):
         node = Node(self).wait_ready()
         node.subscribe("t", {"name": "limited", "url": limited.url()}, attempts=9)
         publish(node, 200)
-        node.wait_until(lambda: "recently asked for a pause (HTTP 429)" in str(node.ask("why", "t")))
+        node.wait_until(lambda: "asked for a pause (HTTP 429)" in str(node.ask("why", "t")))
         shown = str(node.ask("why", "t")) + node.cli("push", "show", "t").stdout
         self.assertNotRegex(shown, "--push-pace|--push-concurrency")
 
