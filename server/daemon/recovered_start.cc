@@ -38,9 +38,9 @@ constexpr char kRecoveredStartState[] = "the recovered node is starting: see its
 constexpr char kJoinRivalAdvice[] =
     "It is safer to use that cluster, and to add this machine to it with a new data directory";
 constexpr char kStopOldClusterAdvice[] =
-    "If clients have kept using the old cluster, it has the newer jobs, so use it, and add this "
-    "machine to it with a new data directory. Otherwise, stop the nodes of the old cluster, keep "
-    "their directories, and start this node again";
+    "There are two safer ways. If clients have kept using the old cluster, it has the newer jobs, "
+    "so use it, and add this machine to it with a new data directory. Otherwise, stop the nodes of "
+    "the old cluster, keep their directories, and start this node again";
 
 struct RecoveredStartPort {
   explicit RecoveredStartPort(const Identity& self) : reporter(self, {}, kRecoveredStartState) {}
@@ -49,12 +49,13 @@ struct RecoveredStartPort {
   std::unique_ptr<EarlyServer> server;
 };
 
+// The advice comes last, because it may end with a command to paste.
 absl::Status RefuseRecoveredStart(const std::string& fact, const std::string& advice) {
-  return absl::FailedPreconditionError(
-      absl::StrCat("this recovered node does not start, because ", fact,
-                   ". Keep its data directory, which has the only copy of any job that it has "
-                   "accepted since its recovery. ",
-                   advice, ". To start it anyway, repeat the recovery with --force"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this recovered node does not start, because ", fact,
+      ". Keep its data directory, which has the only copy of any job that it has "
+      "accepted since its recovery. To start it anyway, repeat the recovery with --force. ",
+      advice));
 }
 
 std::string CommandToAddFence(const ServeConfig& config) {
