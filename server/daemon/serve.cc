@@ -502,6 +502,7 @@ PortCallbacks CallbacksInto(const ServedPorts* ports) {
 
 absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(ReadServeFiles(config, &node->process));  // before a data directory is made
+  RETURN_IF_ERROR(WarnOfJwtRules(config));
   node->process.tls->Watch();
   reasons->OnReload([&config, node] {
     node->process.tls->Reload();
@@ -595,7 +596,8 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 
 absl::Status CheckServeFiles(const ServeConfig& config) {
   ServedProcess process;
-  return ReadServeFiles(config, &process);
+  RETURN_IF_ERROR(ReadServeFiles(config, &process));
+  return WarnOfJwtRules(config);
 }
 
 int Serve(const ServeConfig& config) {

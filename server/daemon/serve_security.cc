@@ -131,9 +131,14 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
   return auth::TokenFiles(config.tokens_dir).Load();
 }
 
+absl::Status WarnOfJwtRules(const ServeConfig& config) {
+  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+  if (settings.jwt_rules != nullptr) settings.jwt_rules->LogEditableClaims();
+  return absl::OkStatus();
+}
+
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
   ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
-  if (settings.jwt_rules != nullptr) settings.jwt_rules->LogEditableClaims();
   settings.mode =
       RequiresTokens(*member->data.security) ? auth::Mode::kRequired : auth::Mode::kOptional;
   auth::Auth::Options options = {.settings = settings,

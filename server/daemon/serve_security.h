@@ -24,6 +24,8 @@ absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls)
 // Checks the token files, the JWT rules and the settings for fetching keys, without any traffic.
 // Errors: INVALID_ARGUMENT.
 absl::Status CheckAuthFiles(const ServeConfig& config);
+// Logs the rules that users might exploit. Errors: INVALID_ARGUMENT.
+absl::Status WarnOfJwtRules(const ServeConfig& config);
 
 // Errors: those of Auth::Create. REQUIRES: the engine runs.
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member);
