@@ -134,18 +134,19 @@ void CliContext::Fail(const absl::Status& status) {
   if (reason.empty() && !IsForeign(status) &&
       (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status))) {
     std::string why = client_ == nullptr ? "" : WhyTlsFails(status, client_->options());
+    bool may_be_slow = false;  // A node that waits for a slow commit does not respond in time.
     if (why.empty()) {
       why = absl::StrCat("no answer from ", endpoint_,
                          ". Is a node running there? Set its address with "
                          "--endpoint or HOLDFAST_ENDPOINT");
+      may_be_slow = absl::IsDeadlineExceeded(status);
     }
     std::fprintf(stderr, "holdfast: %s\n", Printable(why).c_str());
     if (client_ != nullptr) HintAtTls(status, client_->options().credentials);
-  }
-  // A node that waits for a slow commit does not respond in time either.
-  if (reason.empty() && !IsForeign(status) && absl::IsDeadlineExceeded(status)) {
-    std::fprintf(stderr, "holdfast: if a node runs at %s, look for a slow disk or overload: %s\n",
-                 Printable(endpoint_).c_str(), Pastable("holdfast problems").c_str());
+    if (may_be_slow) {
+      std::fprintf(stderr, "holdfast: if a node runs at %s, look for a slow disk or overload: %s\n",
+                   Printable(endpoint_).c_str(), Pastable("holdfast problems").c_str());
+    }
   }
   if (absl::IsUnauthenticated(status)) {
     std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");

@@ -49,10 +49,11 @@ void CollectGrpcLine(gpr_log_func_args* line) {
     last.text = std::string(absl::StripSuffix(message.substr(message.rfind(':') + 1), "."));
     last.time = MonotonicTime::Now();
   }
-  // The last two accompany each alert that arrives after the client's part of the handshake.
+  // The last three accompany an alert that arrives after the client's part of the handshake.
   const bool is_about_handshake = has_reason || absl::StartsWith(message, "Handshake failed") ||
                                   absl::StartsWith(message, "Corruption detected") ||
-                                  absl::StartsWith(message, "Decryption error");
+                                  absl::StartsWith(message, "Decryption error") ||
+                                  absl::StartsWith(message, "SSL_");
   static const bool is_verbose = std::getenv("GRPC_VERBOSITY") != nullptr;
   if (is_verbose || !is_about_handshake) {
     std::fprintf(stderr, "holdfast: grpc: %s\n", Printable(line->message).c_str());
