@@ -235,14 +235,13 @@ class Batches(Case):
         new.call("UpdateQueue", queue={"name": "rows", "max_jobs": 100})
         self.assertIn("count only the jobs", self.restore(new, "backup", "rows")[1])
         self.restore(new, "backup", "rows")
-        self.expect_batches(new)
-        counts, warnings = self.restore(new, "backup", "rows")
-        self.assertEqual(counts, "0 restored, 7 restored before, 0 still there, 0 expired\n")
-        self.assertRegex(warnings, r"\A.* --round 2 \(jobs: 7\)\n\Z")
         self.assertEqual(self.lab.run("backup", "restore", "backup", "--endpoint", new.address,
                                       "--queue", "rows", "--round", "2")[0],
                          b"0 restored, 0 restored before, 7 still there, 0 expired\n")
         self.expect_batches(new)
+        counts, warnings = self.restore(new, "backup", "rows")
+        self.assertEqual(counts, "0 restored, 7 restored before, 0 still there, 0 expired\n")
+        self.assertRegex(warnings, r"\A.* --round 2 \(jobs: 7\)\n\Z")
 
     def test_jobs_on_their_way_join_their_batch(self):
         old = self.lab.start("old", "--shards", "2").wait_ready()

@@ -118,6 +118,7 @@ class CommandWarningsTest(ApplyCase):
         self.assertEqual([each["origin_queue"] for each in self.ask("failures", "q")], ["q"])
 
     def test_completions_get_warnings_but_are_never_rejected(self) -> None:
+        self.start(shards=1)  # A completion does not wait for another shard's options.
         self.cli("queue", "set", "next", "--group-ordered")
         self.cli("enqueue", "q", "x", "--count", 2, "--keep-finished", "1h")
         done = self.cli("work", "q", "--max-jobs", 1, *STRICT, "--", "sh", "-c",

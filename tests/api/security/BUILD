@@ -91,6 +91,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "node_files_test",
     size = "medium",
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "node_files_test.py",
