@@ -168,7 +168,10 @@ class Whole(Case):
                    if path.is_file() and body[50_000:50_100] in path.read_bytes())
         file.write_bytes(file.read_bytes().replace(body[50_000:50_100], bytes(100)))
         self.recover(survivor)
-        self.assertGreater(self.alone(survivor).enqueue("small", {})[0], last + STEP)
+        self.alone(survivor)
+        for command in "problems", "why", "failures":  # None may read the damaged body.
+            survivor.cli(command, "large")
+        self.assertGreater(survivor.enqueue("small", {})[0], last + STEP)
         (job,) = survivor.reserve("small", 1)
         self.assertEqual((job.body, job.lease.token), (b"intact", STEP + 1))
 

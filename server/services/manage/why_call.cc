@@ -14,7 +14,6 @@
 #include "queue/model/outcome.h"
 #include "server/api/failure.h"
 #include "server/api/message_job.h"
-#include "server/api/message_view.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/inspection/wall_time.h"
@@ -162,15 +161,6 @@ void AddBacklogsOfSubscribers(Engine* engine, WaitFacts facts,
                   });
 }
 
-void NoteDeadLetters(Engine* engine, WaitFacts facts, const std::function<void(WaitFacts)>& done) {
-  if (facts.ready.empty() || facts.workers.active > 0) return done(std::move(facts));
-  const JobListQuery first = {.queue = facts.queue_name, .after = {}, .payload_bytes_max = 1};
-  engine->Ask(first, [facts, done](const JobListResult& result) mutable {
-    facts.holds_letters = !result.jobs.empty() && !OriginOfLetter(result.jobs.front()).empty();
-    done(std::move(facts));
-  });
-}
-
 }  // namespace
 
 void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
@@ -209,9 +199,7 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
   };
   ReadWaitFacts({.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
                 {.job = subject, .queue = request.queue()}, [this, finish](WaitFacts facts) {
-                  NoteDeadLetters(engine_, std::move(facts), [this, finish](WaitFacts more) {
-                    AddBacklogsOfSubscribers(engine_, std::move(more), finish);
-                  });
+                  AddBacklogsOfSubscribers(engine_, std::move(facts), finish);
                 });
 }
 

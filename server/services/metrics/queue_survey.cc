@@ -16,7 +16,6 @@
 #include "queue/history_queries.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
-#include "server/api/message_view.h"
 #include "server/services/metrics/hand_outs.h"
 #include "server/services/why/approvals.h"
 
@@ -222,7 +221,8 @@ void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
 }
 
 // The options cannot show this: the queue that names this one may be on other nodes, and a dead
-// letter queue may also be an ordinary queue, whose own jobs need their workers.
+// letter queue may also be an ordinary queue, whose own jobs need their workers. It reads no
+// payload, because a damaged one would stop the node.
 void QueueSurvey::CheckForLetters(QueueSample* queue, Memory* next) {
   if (queue->count(JobState::kReady) == 0 || queue->count(JobState::kReserved) > 0 ||
       queue->waiting_workers > 0 || queue->pushes || queue->paused) {
@@ -232,10 +232,10 @@ void QueueSurvey::CheckForLetters(QueueSample* queue, Memory* next) {
   LetterCheck check = known == memory_.letters.end() ? LetterCheck() : known->second;
   for (const SetOrder order : {SetOrder::kAscending, SetOrder::kDescending}) {
     if (check.ready_hash == queue->ready_hash) break;
-    const QueryResult end = Read(JobListQuery{
-        .queue = queue->name, .after = {}, .payload_bytes_max = 1, .stale = true, .order = order});
+    const QueryResult end =
+        Read(JobListQuery{.queue = queue->name, .after = {}, .stale = true, .order = order});
     if (end.jobs.empty()) break;  // The last result stands.
-    const bool is_letter = !OriginOfLetter(end.jobs.front()).empty();
+    const bool is_letter = end.jobs.front().job.is_letter;
     if (!is_letter || order == SetOrder::kDescending) check = {queue->ready_hash, is_letter};
   }
   queue->holds_letters = check.holds_letters;

@@ -365,7 +365,7 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
     cause.kind = WaitKind::kNoWorker;
     cause.message = "no worker is taking jobs from the queue" + ClauseOfCredits(workers);
     cause.needs_action = true;
-    if (facts.holds_letters) {
+    if (first.is_letter) {
       const std::string queue = ShellWord(facts.queue_name);
       cause.message = "the queue holds dead letters, and no worker is taking them";
       cause.remedy = {"holdfast jobs move --queue " + queue + " --to-origin",

@@ -177,7 +177,6 @@ struct WaitFacts {
   LogDuration standby_lag = {};
   std::vector<SubscriberLag> lagging = {};  // those that the subject waits for, the worst first
   std::vector<SubscriberFailures> failing = {};
-  bool holds_letters = false;  // it has no workers, and its first ready job is a dead letter
 };
 
 struct WaitSources {

@@ -198,9 +198,10 @@ FailureSources FailureGroups::SourcesOf(const auth::Caller& caller, const QueueR
   // The ready jobs of an ordinary queue are not worth a scan.
   const FailureCursor own = {.queue = queue.name, .state = JobState::kReady};
   std::vector<JobListQuery> ends(2, QueryOfFailures(own));
+  for (JobListQuery& end : ends) end.payload_bytes_max = 0;
   ends.front().order = SetOrder::kAscending;
   if (std::ranges::any_of(engine_->AskAll(ends), [](const JobListResult& end) {
-        return !end.jobs.empty() && !OriginOfLetter(end.jobs.front()).empty();
+        return !end.jobs.empty() && end.jobs.front().job.is_letter;
       })) {
     sources.letters.push_back(own);
   }
