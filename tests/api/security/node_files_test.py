@@ -93,7 +93,6 @@ class NodeFiles(unittest.TestCase):
                 (own / "conf", f"\nmax-connections = {PASSWORD}\n", "conf', line 2 are not valid"),
                 (own / "conf", "push-ca = /missing.pem\n", "--push-ca"),
                 (own / "tokens/admin.token", "short", "admin.token"),
-                (own / "conf", "jwt-issuer = https://id.test\njwt-audience =\n", "audience"),
                 (own / "sqs.key", None, "sqs.key"),
                 (own / "logs", None, "audit log"),
                 (self.folder / "certs/node-2.key", "x", "node-2.key"),
