@@ -7,14 +7,12 @@ node that will never answer. Then that node is killed, and each must take effect
 import base64
 import datetime
 import json
-import pathlib
 import re
 import signal
 import time
 
 from tests.clients.endings import TIMEOUT
 from tests.clients.stage import TEXT, Driver, Json, Stage, accepted, await_events, data_of
-from tests.harness.node import Node
 from tests.harness.wait import PATIENCE_S, wait_until
 
 QUEUE, NEXT, STOPPING, HURRIED = "features", "features.next", "stopping", "hurried"
@@ -152,15 +150,6 @@ class Features:
         return job
 
 
-def freeze(node: Node) -> None:
-    """SIGSTOP takes effect later. Until then, the node could lease a job that it never sends."""
-    node.signal(signal.SIGSTOP)
-    threads = pathlib.Path(f"/proc/{node.pid}/task")
-    wait_until(lambda: all("\nState:\tT" in status.read_text()
-                           for status in threads.glob("*/status")), "the frozen node",
-               ignore=OSError)
-
-
 def create_queues(stage: Stage) -> None:
     policy = {"max_attempts": 5, "backoff_min": f"{BACKOFF_S}s", "backoff_max": f"{BACKOFF_S}s"}
     for name in (QUEUE, NEXT, STOPPING, HURRIED):
@@ -182,7 +171,7 @@ def check(stage: Stage) -> None:
     await_events(hurried, "start", 1)
 
     leader = stage.leader()
-    freeze(leader)
+    leader.signal(signal.SIGSTOP)
     features.open_gate()
     leader.kill()
 

@@ -124,8 +124,8 @@ class ClientsPage(unittest.TestCase):
         page.enqueue(self.stub, "mail", b"before")
         self.cluster[0].signal(signal.SIGSTOP)
         page.enqueue(self.stub, "mail", b"after")
-        counts = self.stub.GetQueue(holdfast_pb2.GetQueueRequest(name="mail"), timeout=15).counts
-        self.assertEqual(counts.ready, 2)
+        request = holdfast_pb2.GetQueueRequest(name="mail")  # The page's channel does not retry it.
+        self.assertEqual(stub_of(self.cluster[1]).GetQueue(request, timeout=15).counts.ready, 2)
 
     def test_a_producer_and_a_worker(self):
         job_id = page.enqueue(self.stub, "mail", b"hello")

@@ -86,8 +86,10 @@ class Process:
         return self._started().poll() is None
 
     def signal(self, number: int) -> None:
-        """Does nothing if the process has ended."""
+        """Does nothing if the process has ended. With SIGSTOP, it waits for the effect."""
         self._started().send_signal(number)
+        if number == signal.SIGSTOP and self.running():
+            wait_until(self._is_frozen, f"{self._name()} to freeze", ignore=OSError)
 
     def wait(self, timeout_s: float = PATIENCE_S) -> int:
         """Waits for the end. Returns the exit code, or minus the number of the signal."""
@@ -130,6 +132,11 @@ class Process:
 
     def log_tail(self) -> str:
         return self.log.read_text(encoding="utf-8", errors="replace")[-_LOG_CHARS_SHOWN:]
+
+    def _is_frozen(self) -> bool:
+        """On a busy machine, the other threads serve calls until one has taken the signal."""
+        threads = pathlib.Path(f"/proc/{self.pid}/task").glob("*/stat")
+        return all(stat.read_bytes().rpartition(b") ")[2][:1] in b"TtZX" for stat in threads)
 
     def _started(self) -> "subprocess.Popen[bytes]":
         assert self._child is not None
