@@ -14,7 +14,7 @@ _STARTED = to_proto(time.time())
 
 
 @functools.cache
-def _version() -> str:
+def version() -> str:
     from importlib import metadata  # noqa: PLC0415 (slow, and producers do not need it)
 
     try:
@@ -29,4 +29,4 @@ def worker_name(name: str) -> str:
 
 def identity(name: str = "") -> dict[str, Any]:
     """The fields of a WorkerIdentity. An empty name means HOST:PID."""
-    return {"name": worker_name(name), "version": _version(), "start_time": _STARTED}
+    return {"name": worker_name(name), "version": version(), "start_time": _STARTED}

@@ -30,7 +30,7 @@ def _blaming(variable: str) -> Iterator[None]:
         raise ValueError(f"{variable}: {error}") from None
 
 
-def _read(path: str) -> str:
+def read_file(path: str) -> str:
     """Returns the file's lines that have text, without the spaces around them."""
     try:
         with open(path, "rb") as file:
@@ -50,7 +50,7 @@ def _read(path: str) -> str:
 
 
 def _read_token(path: str) -> str:
-    token = _read(path)
+    token = read_file(path)
     bearer(token)
     return token
 
@@ -99,7 +99,7 @@ def _pems(given: Mapping[str, Any]) -> dict[str, Any]:
         is_given = name in given if name == "ca" else has_pair
         if not is_given and (path := _text(variable)):
             with _blaming(variable):
-                pems[name] = _read(path)
+                pems[name] = read_file(path)
                 if "-----BEGIN " not in pems[name]:
                     raise ValueError(f"{path!r} is not a PEM file")
     return pems
