@@ -241,20 +241,18 @@ void WatchDisk(ServedMember* member) {
 }
 
 std::vector<std::string> NodeWarnings(const std::vector<InitialNode>& edited,
-                                      const ServedPorts& ports) {
-  std::vector<std::string> warnings = SecurityWarnings(ports);
-  if (!ports.data.addresses.warning.empty()) warnings.push_back(ports.data.addresses.warning);
-  if (std::string text = ListedAddressesText(edited, *ports.member.membership->Get());
-      !text.empty())
+                                      const ServedMember& member, const ListeningPorts& ports) {
+  std::vector<std::string> warnings = SecurityWarnings(member.process, ports);
+  if (!member.data.addresses.warning.empty()) warnings.push_back(member.data.addresses.warning);
+  if (std::string text = ListedAddressesText(edited, *member.membership->Get()); !text.empty())
     warnings.push_back(text);
-  if (std::string rebuilt = RebuildWarning(*ports.data.dir); !rebuilt.empty())
+  if (std::string rebuilt = RebuildWarning(*member.data.dir); !rebuilt.empty())
     warnings.push_back(rebuilt);
-  if (std::string lent = ports.data.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
-  if (std::string why = RefusalWarning(*ports.data.dir); !why.empty()) warnings.push_back(why);
-  for (std::string& text : ports.member.inviter->Warnings()) warnings.push_back(std::move(text));
-  if (ports.has_open_ports) {
-    if (std::string text = ports.member.bootstrap->Warning(); !text.empty())
-      warnings.push_back(text);
+  if (std::string lent = member.data.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
+  if (std::string why = RefusalWarning(*member.data.dir); !why.empty()) warnings.push_back(why);
+  for (std::string& text : member.inviter->Warnings()) warnings.push_back(std::move(text));
+  if (!ports.empty()) {
+    if (std::string text = member.bootstrap->Warning(); !text.empty()) warnings.push_back(text);
   }
   return warnings;
 }
@@ -275,15 +273,19 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedPort
               [dir = member->data.dir.get()](FeatureLevel level) { return dir->RaiseLevel(level); },
           .warnings =
               [ports, edited = EditedEntries(config.initial_cluster, identity)] {
-                return NodeWarnings(edited, *ports);
+                return NodeWarnings(edited, ports->member, ports->listening());
               },
           .slow_sync_ms = [member] { return member->data.log->RecentSlowSyncMillis(); },
           .log_hangs = [member] { return member->data.log->Hangs(); },
           .zone = config.zone,
           .damage = [member] { return DamageReport(member->data); },
-          .fill_findings = FindingsSource(config, ports),
+          .fill_findings = FindingsSource(
+              config, [ports] { return ports->listening(); }, &ports->services),
           .security = [member] { return member->data.security->Report(); },
-          .fill_file_tokens = std::bind_front(FillFileTokens, std::cref(*ports)),
+          .fill_file_tokens =
+              [ports](peer::v1::NodeReport* report) {
+                if (ports->has_open_ports) FillFileTokens(*ports->process.auth, report);
+              },
           .after_file_check =
               [member](Task done) { member->start_check->AfterCheck(std::move(done)); }},
       member->cluster.get(), member->membership.get());
@@ -495,7 +497,10 @@ absl::Status OpenNodePorts(const ServeConfig& config, StopReasons* reasons, Serv
 }
 
 PortCallbacks CallbacksInto(const ServedPorts* ports) {
-  return {.write_metrics = [ports](MetricsText* text) { WriteNodeMetrics(*ports, text); },
+  return {.write_metrics =
+              [ports](MetricsText* text) {
+                WriteNodeMetrics(ports->member, *ports->services.backups, *ports->grpc, text);
+              },
           .is_draining = [ports] { return ports->grpc->is_draining(); },
           .methods = [ports] { return ports->has_open_ports ? ports->grpc->methods() : nullptr; }};
 }
@@ -527,32 +532,33 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   return OpenNodePorts(config, reasons, &node->ports);
 }
 
-void LogStarted(const ServeConfig& config, const ServedPorts& ports) {
-  const Identity& identity = ports.data.dir->identity();
+void LogStarted(const ServeConfig& config, const ServedMember& member,
+                const ListeningPorts& ports) {
+  const Identity& identity = member.data.dir->identity();
   spdlog::info("holdfast {} serves gRPC on {}: node {}, {} shards, data in {}, incarnation {}",
-               kVersion, ports.grpc->address(), identity.node.value(), identity.cluster.shards,
+               kVersion, ports.at(kGrpcTls), identity.node.value(), identity.cluster.shards,
                config.data_dir, identity.incarnation);
-  LogEmptyCluster(config, ports.data);
-  if (ports.beanstalk != nullptr) {
-    spdlog::info("serving the beanstalkd protocol on {}", ports.beanstalk->address());
+  LogEmptyCluster(config, member.data);
+  if (ports.contains(kBeanstalkTls)) {
+    spdlog::info("serving the beanstalkd protocol on {}", ports.at(kBeanstalkTls));
   }
-  if (ports.http != nullptr) spdlog::info("serving HTTP on {}", ports.http->address());
-  if (ports.sqs != nullptr) spdlog::info("serving SQS on {}", ports.sqs->address());
+  if (ports.contains(kHttpTls)) spdlog::info("serving HTTP on {}", ports.at(kHttpTls));
+  if (ports.contains(kSqsTls)) spdlog::info("serving SQS on {}", ports.at(kSqsTls));
   for (const TlsListener listener : kTlsListeners) {
-    const TlsMode mode = ports.process.tls->mode(listener);
+    const TlsMode mode = member.process.tls->mode(listener);
     if (mode == TlsMode::kOff) continue;
     spdlog::info("TLS is {} for {} connections",
                  mode == TlsMode::kRequire ? "required" : "optional", kTlsListenerNames[listener]);
   }
-  for (const std::string& warning : PlaintextWarnings(ports))
+  for (const std::string& warning : PlaintextWarnings(*member.process.tls, ports))
     LogEvent(Severity::kWarning, "plaintext_listener", warning);
-  WarnIfOpenBehindProxy(config, ports);
+  WarnIfOpenBehindProxy(config, member.process, *member.data.security, ports);
   if (config.grpc_server == "library") {
     spdlog::warn(
         "--grpc-server library has no effect, because only the built-in server exists. Remove the "
         "setting");
   }
-  const std::vector<NodeId> standbys = StandbysOf(*ports.member.membership->Get());
+  const std::vector<NodeId> standbys = StandbysOf(*member.membership->Get());
   if (!standbys.empty() && std::ranges::count(standbys, identity.node) == 0) {
     spdlog::info("this node starts no election until its standbys respond, or for {} s",
                  kAwaitStandbysMicros / 1'000'000);
@@ -628,7 +634,7 @@ int Serve(const ServeConfig& config) {
     // What was begun is left as it is: a crash is always safe, a half-made node's stop is not.
     _exit(ExitCodeAfter(status, config));
   }
-  LogStarted(config, node->ports);
+  LogStarted(config, node->member, node->ports.listening());
   FollowSafeguards({}, &reasons, &node->ports);
   // Even without a quorum: the other nodes may be started only after this one.
   NotifyServiceManager("READY=1\nSTATUS=listening on " + node->ports.grpc->address());

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "base/monotonic_time.h"
@@ -65,38 +66,44 @@ void FillLayoutFindings(ServedMember* member, v1::NodeStatus* status) {
                         MonotonicTime::Now(), status);
 }
 
-void FillServiceFindings(const ServedPorts& ports, v1::NodeStatus* status) {
-  status->set_requires_tokens(RequiresTokens(*ports.data.security));
-  status->set_requires_tls(RequiresTls(ports));
-  for (const std::string& door : OpenDoors(ports)) AddFinding(ProblemKind::kNodeOpen, door, status);
-  AddFinding(ProblemKind::kFileDamaged, DamagedFileFinding(*ports.data.scrubber), status);
-  AddFinding(ProblemKind::kStartBlocked, ports.member.start_check->Finding(), status);
+void FillServiceFindings(const ServedServices& services, const ListeningPorts& ports,
+                         v1::NodeStatus* status) {
+  const SecurityKeeper& security = *services.data.security;
+  status->set_requires_tokens(RequiresTokens(security));
+  status->set_requires_tls(RequiresTls(*services.process.tls, ports));
+  for (const std::string& door : OpenDoors(services.process, security, ports)) {
+    AddFinding(ProblemKind::kNodeOpen, door, status);
+  }
+  AddFinding(ProblemKind::kFileDamaged, DamagedFileFinding(*services.data.scrubber), status);
+  AddFinding(ProblemKind::kStartBlocked, services.member.start_check->Finding(), status);
   AddFinding(ProblemKind::kLogLinesDropped, DroppedLinesFinding(), status);
-  for (const std::string& each : ports.process.auth->ExpiryFindings()) {
+  for (const std::string& each : services.process.auth->ExpiryFindings()) {
     AddFinding(ProblemKind::kTokenExpiring, each, status);
   }
-  if (const uint64_t seconds = ports.services.backups->LastBackupSeconds(); seconds != 0) {
+  if (const uint64_t seconds = services.backups->LastBackupSeconds(); seconds != 0) {
     status->mutable_last_backup_time()->set_seconds(static_cast<int64_t>(seconds));
   }
 }
 
 }  // namespace
 
-std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedPorts* ports) {
-  return [ports,
-          command = OwnFailoverCommand(config, ports->data.dir->path())](v1::NodeStatus* status) {
-    // Some parts of the node do not exist before that.
-    if (!ports->has_open_ports) return;
-    FillServiceFindings(*ports, status);
-    ports->member.second_cluster.Report(MonotonicTime::Now(), status);
-    FillLayoutFindings(&ports->member, status);
-    FillFailoverFacts(ports->member, command, status);
-  };
+std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config,
+                                                    std::function<ListeningPorts()> listening,
+                                                    ServedServices* services) {
+  return
+      [services, listening = std::move(listening),
+       command = OwnFailoverCommand(config, services->data.dir->path())](v1::NodeStatus* status) {
+        const ListeningPorts ports = listening();
+        if (ports.empty()) return;
+        FillServiceFindings(*services, ports, status);
+        services->member.second_cluster.Report(MonotonicTime::Now(), status);
+        FillLayoutFindings(&services->member, status);
+        FillFailoverFacts(services->member, command, status);
+      };
 }
 
-void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report) {
-  if (!ports.has_open_ports) return;
-  const auto tokens = ports.process.auth->FileTokenFingerprints(report->cluster_id());
+void FillFileTokens(const auth::Auth& auth, peer::v1::NodeReport* report) {
+  const auto tokens = auth.FileTokenFingerprints(report->cluster_id());
   if (!tokens.has_value()) return;
   report->mutable_file_tokens()->mutable_fingerprints()->insert(tokens->begin(), tokens->end());
 }

@@ -15,10 +15,12 @@ namespace holdfast {
 
 // The result adds the findings, and the facts about security, backups and a failover. It runs on
 // the reporter's thread for every status request, so it must be quick.
-std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config, ServedPorts* ports);
+std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config,
+                                                    std::function<ListeningPorts()> listening,
+                                                    ServedServices* services);
 
 // Adds the fingerprints of this node's file tokens, if only nodes can read the report.
-void FillFileTokens(const ServedPorts& ports, peer::v1::NodeReport* report);
+void FillFileTokens(const auth::Auth& auth, peer::v1::NodeReport* report);
 
 // Both feed the finding of a second cluster. `hello` is from a node of any other cluster.
 void NoteOldCluster(const peer::v1::Hello& hello, ServedMember* member);

@@ -201,29 +201,30 @@ HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
   return {HttpRoute::Kind::kMonitoring, "/readyz", readiness};
 }
 
-void WriteNodeMetrics(const ServedPorts& ports, MetricsText* text) {
-  const Identity& identity = ports.data.dir->identity();
+void WriteNodeMetrics(const ServedMember& member, const BackupService& backups,
+                      const GrpcServer& grpc, MetricsText* text) {
+  const Identity& identity = member.data.dir->identity();
   text->Gauge("holdfast_build_info", "Always 1. The labels identify the node.")
       .Value(1, absl::StrCat(MetricLabel("version", kVersion), ",",
                              MetricLabel("cluster_id", identity.cluster.cluster_id), ",",
                              MetricLabel("node_id", absl::StrCat(identity.node.value()))));
   text->Gauge("holdfast_feature_level", "The cluster's feature level.")
-      .Value(ports.member.membership->Get()->level.value());
+      .Value(member.membership->Get()->level.value());
   text->Gauge("holdfast_feature_level_max", "The highest feature level that this node supports.")
       .Value(kNewestLevel.value());
   text->Gauge("process_start_time_seconds", "When the node opened its ports, as Unix time.")
-      .Value(static_cast<uint64_t>(ports.grpc->Info().start_time().seconds()));
+      .Value(static_cast<uint64_t>(grpc.Info().start_time().seconds()));
   text->Gauge("holdfast_ready", "1 if /readyz answers 200.")
-      .Value(WhyNotReady(ports.member, *ports.grpc).empty() ? 1 : 0);
+      .Value(WhyNotReady(member, grpc).empty() ? 1 : 0);
   text->Gauge("holdfast_connections", "Connections on all ports, and to push receivers.")
-      .Value(ports.process.connections->CountOpen());
+      .Value(member.process.connections->CountOpen());
   text->Gauge("holdfast_connections_max", "Limit on connections.")
-      .Value(ports.process.descriptors.connections_max);
+      .Value(member.process.descriptors.connections_max);
   text->Gauge("holdfast_memory_limit_bytes", "From --memory or the cgroup. 0: no limit.")
-      .Value(ports.process.memory.total_bytes);
+      .Value(member.process.memory.total_bytes);
   uint64_t forwarded = 0;
   for (uint32_t shard = 0; shard < identity.cluster.shards; ++shard) {
-    forwarded += ports.member.engine->leader_client(ShardId(shard))->forwarded();
+    forwarded += member.engine->leader_client(ShardId(shard))->forwarded();
   }
   text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
       .Value(forwarded);
@@ -233,13 +234,13 @@ void WriteNodeMetrics(const ServedPorts& ports, MetricsText* text) {
       .Value(DroppedLogLines().lines);
   text->Gauge("holdfast_last_backup_timestamp_seconds",
               "When the last complete backup began, as Unix time. 0 if there is none.")
-      .Value(ports.services.backups->LastBackupSeconds());
-  ports.member.member_metrics.WriteMetrics(text);
-  ports.member.placement_metrics.WriteMetrics(*ports.member.cluster->placement()->table(),
-                                              *ports.member.membership->Get(), identity.node,
-                                              identity.cluster.shards, text);
-  ports.process.tls->WriteMetrics(text);
-  ports.process.auth->WriteMetrics(text);
+      .Value(backups.LastBackupSeconds());
+  member.member_metrics.WriteMetrics(text);
+  member.placement_metrics.WriteMetrics(*member.cluster->placement()->table(),
+                                        *member.membership->Get(), identity.node,
+                                        identity.cluster.shards, text);
+  member.process.tls->WriteMetrics(text);
+  member.process.auth->WriteMetrics(text);
 }
 
 void StartMetrics(const ServeConfig& config, const PortCallbacks& ports, ServedServices* services) {

@@ -25,7 +25,8 @@ HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
                          const std::function<std::string()>& why_not);
 
 // For PortCallbacks::write_metrics. Any thread.
-void WriteNodeMetrics(const ServedPorts& ports, MetricsText* text);
+void WriteNodeMetrics(const ServedMember& member, const BackupService& backups,
+                      const GrpcServer& grpc, MetricsText* text);
 
 // Starts the collector. REQUIRES: the engine runs.
 void StartMetrics(const ServeConfig& config, const PortCallbacks& ports, ServedServices* services);

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -168,13 +169,27 @@ struct ServedServices {
   std::shared_ptr<Support> support;
 };
 
-// Lives while clients can connect.
+// The bound address of each open port. Empty until all ports are open, so while it is empty, other
+// threads must not read the parts that start late.
+using ListeningPorts = std::map<TlsListener, std::string>;
+
+// Lives while clients can connect. A function that only reports or warns takes listening() instead.
 struct ServedPorts {
   explicit ServedPorts(ServedServices* earlier)
       : process(earlier->process),
         data(earlier->data),
         member(earlier->member),
         services(*earlier) {}
+
+  // Any thread.
+  ListeningPorts listening() const {
+    if (!has_open_ports) return {};
+    ListeningPorts addresses = {{kGrpcTls, grpc->address()}};
+    if (beanstalk != nullptr) addresses[kBeanstalkTls] = beanstalk->address();
+    if (http != nullptr) addresses[kHttpTls] = http->address();
+    if (sqs != nullptr) addresses[kSqsTls] = sqs->address();
+    return addresses;
+  }
 
   ServedProcess& process;
   ServedData& data;

@@ -36,13 +36,13 @@ CredentialSources CredentialSourcesOf(const ServeConfig& config) {
 }
 
 // Empty: nothing suggests that this node should require tokens.
-std::string WhyTokensAreExpected(const ServedPorts& ports) {
-  const SecurityKeeper& keeper = *ports.data.security;
-  if ((keeper.record().required & kTokensGuard) != 0) return "its cluster requires tokens";
-  if ((keeper.enforced_elsewhere() & kTokensGuard) != 0) return "other members require tokens";
-  if (ports.process.auth->gatekeeper()->HasIdentities()) return "it has tokens or accepts JWTs";
-  const bool checks_certificates = (keeper.stance().enforced & kClientCertificatesGuard) != 0;
-  if (checks_certificates && PlaintextWarnings(ports).empty()) return "";
+std::string WhyTokensAreExpected(const ServedProcess& process, const SecurityKeeper& security,
+                                 const ListeningPorts& ports) {
+  if ((security.record().required & kTokensGuard) != 0) return "its cluster requires tokens";
+  if ((security.enforced_elsewhere() & kTokensGuard) != 0) return "other members require tokens";
+  if (process.auth->gatekeeper()->HasIdentities()) return "it has tokens or accepts JWTs";
+  const bool checks_certificates = (security.stance().enforced & kClientCertificatesGuard) != 0;
+  if (checks_certificates && PlaintextWarnings(*process.tls, ports).empty()) return "";
   return ServesOtherMachines(ports) ? "other machines can reach it" : "";
 }
 
@@ -55,21 +55,21 @@ bool IsHostForLocalClients(const std::string& host) {
 }
 
 // Empty: no setting suggests a proxy.
-std::string FlagThatSuggestsProxy(const ServeConfig& config, const ServedPorts& ports) {
-  if (ports.http == nullptr && ports.sqs == nullptr) return "";
+std::string FlagThatSuggestsProxy(const ServeConfig& config, const ListeningPorts& ports) {
+  if (!ports.contains(kHttpTls) && !ports.contains(kSqsTls)) return "";
   if (!std::ranges::all_of(config.http_hosts, IsHostForLocalClients)) return "--http-hosts";
   const std::string& url = config.sqs_public_url;
-  if (ports.sqs == nullptr || url.empty()) return "";
+  if (!ports.contains(kSqsTls) || url.empty()) return "";
   return IsHostForLocalClients(url.substr(url.rfind('/') + 1)) ? "" : "--sqs-public-url";
 }
 
-void LogNewOpenDoors(ServedPorts* ports) {
-  std::vector<std::string> doors = OpenDoors(*ports);
+void LogNewOpenDoors(const ListeningPorts& ports, ServedData* data) {
+  std::vector<std::string> doors = OpenDoors(data->process, *data->security, ports);
   for (const std::string& door : doors) {
-    if (std::ranges::count(ports->data.logged_open_doors, door) > 0) continue;
+    if (std::ranges::count(data->logged_open_doors, door) > 0) continue;
     LogEvent(Severity::kWarning, "node_open", door);
   }
-  ports->data.logged_open_doors = std::move(doors);
+  data->logged_open_doors = std::move(doors);
 }
 
 void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* reasons,
@@ -90,7 +90,7 @@ void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* re
         "the cluster requires ", SafeguardsText(forgotten),
         ", but this node's settings do not. Start it again with", SafeguardFlags(forgotten, ""))));
   }
-  LogNewOpenDoors(ports);
+  LogNewOpenDoors(ports->listening(), &ports->data);
 }
 
 }  // namespace
@@ -143,10 +143,11 @@ void SeekSafeguardAgreement(ServedMember* member) {
     member->monitor->Ask([](const ClusterMonitor::Reports&) {});
 }
 
-std::vector<std::string> OpenDoors(const ServedPorts& ports) {
-  if (!ports.has_open_ports) return {};
-  const SecurityStance& stance = ports.data.security->stance();
-  const SecurityRecord record = ports.data.security->record();
+std::vector<std::string> OpenDoors(const ServedProcess& process, const SecurityKeeper& security,
+                                   const ListeningPorts& ports) {
+  if (ports.empty()) return {};
+  const SecurityStance& stance = security.stance();
+  const SecurityRecord record = security.record();
   if (stance.is_drill) {
     const Safeguards lacking = record.needed() & ~(stance.enforced | stance.moot);
     return {absl::StrCat(
@@ -155,7 +156,7 @@ std::vector<std::string> OpenDoors(const ServedPorts& ports) {
   }
   std::vector<std::string> doors;
   if (const std::string why =
-          RequiresTokens(*ports.data.security) ? "" : WhyTokensAreExpected(ports);
+          RequiresTokens(security) ? "" : WhyTokensAreExpected(process, security, ports);
       !why.empty()) {
     doors.push_back(
         absl::StrCat("this node lets clients without a token read and delete all jobs, "
@@ -167,17 +168,18 @@ std::vector<std::string> OpenDoors(const ServedPorts& ports) {
   if (const Safeguards waived = record.required & stance.waived & kAlways; waived != 0) {
     doors.push_back(absl::StrCat("this node does not require ", SafeguardsText(waived),
                                  ", although its cluster does: correct its TLS settings"));
-  } else if (doors.empty() && !PlaintextWarnings(ports).empty()) {
+  } else if (doors.empty() && !PlaintextWarnings(*process.tls, ports).empty()) {
     doors.emplace_back(
         "tokens and jobs may cross the network unencrypted: require TLS on all ports");
   }
   return doors;
 }
 
-void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedPorts& ports) {
+void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedProcess& process,
+                           const SecurityKeeper& security, const ListeningPorts& ports) {
   const std::string flag = FlagThatSuggestsProxy(config, ports);
-  if (flag.empty() || RequiresTokens(*ports.data.security)) return;
-  if (ServesOtherMachines(ports) || !WhyTokensAreExpected(ports).empty()) return;
+  if (flag.empty() || RequiresTokens(security)) return;
+  if (ServesOtherMachines(ports) || !WhyTokensAreExpected(process, security, ports).empty()) return;
   LogEvent(Severity::kWarning, "open_behind_proxy",
            absl::StrCat(flag,
                         " suggests a proxy, but this node requires no token. Unless the proxy "
@@ -201,8 +203,8 @@ bool RequiresTokens(const SecurityKeeper& security) {
   return (security.stance().enforced & kTokensGuard) != 0;
 }
 
-bool RequiresTls(const ServedPorts& ports) {
-  return ports.process.tls->mode(kGrpcTls) == TlsMode::kRequire && PlaintextWarnings(ports).empty();
+bool RequiresTls(const NodeTls& tls, const ListeningPorts& ports) {
+  return tls.mode(kGrpcTls) == TlsMode::kRequire && PlaintextWarnings(tls, ports).empty();
 }
 
 }  // namespace holdfast

@@ -34,18 +34,20 @@ void FollowSafeguards(const ClusterMonitor::Reports& reports, StopReasons* reaso
 void SeekSafeguardAgreement(ServedMember* member);
 
 // One sentence for each way in which the node is open although it should not be. Any thread.
-std::vector<std::string> OpenDoors(const ServedPorts& ports);
+std::vector<std::string> OpenDoors(const ServedProcess& process, const SecurityKeeper& security,
+                                   const ListeningPorts& ports);
 
 // Logs a warning if a loopback node without tokens has a setting that suggests a proxy. It is no
 // open door, because the proxy may authenticate the clients.
-void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedPorts& ports);
+void WarnIfOpenBehindProxy(const ServeConfig& config, const ServedProcess& process,
+                           const SecurityKeeper& security, const ListeningPorts& ports);
 
 // For a standby: which of the voters' credentials it would reject. Empty: none. Any thread.
 std::string MissingCredentialsFinding(const SecurityKeeper& security);
 
 bool RequiresTokens(const SecurityKeeper& security);
 // On the gRPC port, and on each port that other machines can reach. Any thread.
-bool RequiresTls(const ServedPorts& ports);
+bool RequiresTls(const NodeTls& tls, const ListeningPorts& ports);
 
 }  // namespace holdfast
 

@@ -1,6 +1,6 @@
 #include "server/daemon/serve_security.h"
 
-#include <map>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -75,18 +75,19 @@ absl::Status CheckKeyFetcher(const ServeConfig& config) {
   return DocumentFetcher::Check(options);
 }
 
-// The address and protocol of each port that other machines can reach.
-std::map<TlsListener, std::string> ExposedPorts(const ServedPorts& ports) {
-  std::map<TlsListener, std::string> exposed;
-  if (!ports.has_open_ports) return exposed;
-  const auto judge = [&](TlsListener listener, const char* protocol, const std::string& address) {
-    if (!IsForThisMachine(address)) exposed[listener] = absl::StrCat(address, " (", protocol, ")");
-  };
-  judge(kGrpcTls, "gRPC", ports.grpc->address());
-  if (ports.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", ports.beanstalk->address());
-  if (ports.http != nullptr) judge(kHttpTls, "HTTP", ports.http->address());
-  if (ports.sqs != nullptr) judge(kSqsTls, "SQS", ports.sqs->address());
-  return exposed;
+const char* ProtocolOfPort(TlsListener listener) {
+  switch (listener) {
+    case kBeanstalkTls:
+      return "beanstalkd";
+    case kHttpTls:
+      return "HTTP";
+    case kSqsTls:
+      return "SQS";
+    case kGrpcTls:
+    case kPeerTls:
+      break;
+  }
+  return "gRPC";
 }
 
 }  // namespace
@@ -167,25 +168,29 @@ absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
   return absl::OkStatus();
 }
 
-bool ServesOtherMachines(const ServedPorts& ports) { return !ExposedPorts(ports).empty(); }
+bool ServesOtherMachines(const ListeningPorts& ports) {
+  return !std::ranges::all_of(ports,
+                              [](const auto& each) { return IsForThisMachine(each.second); });
+}
 
-std::vector<std::string> PlaintextWarnings(const ServedPorts& ports) {
+std::vector<std::string> PlaintextWarnings(const NodeTls& tls, const ListeningPorts& ports) {
   std::vector<std::string> warnings;
-  for (const auto& [listener, port] : ExposedPorts(ports)) {
-    if (ports.process.tls->mode(listener) == TlsMode::kRequire) continue;
-    warnings.push_back(port + " accepts plaintext from other machines: see docs/tls.md");
+  for (const auto& [listener, address] : ports) {
+    if (IsForThisMachine(address) || tls.mode(listener) == TlsMode::kRequire) continue;
+    warnings.push_back(absl::StrCat(address, " (", ProtocolOfPort(listener),
+                                    ") accepts plaintext from other machines: see docs/tls.md"));
   }
   return warnings;
 }
 
-std::vector<std::string> SecurityWarnings(const ServedPorts& ports) {
-  std::vector<std::string> warnings = PlaintextWarnings(ports);
-  for (std::string& warning : ports.process.tls->Warnings()) warnings.push_back(std::move(warning));
-  if (!ports.has_open_ports) return warnings;
-  for (std::string& warning : ports.process.auth->Warnings())
-    warnings.push_back(std::move(warning));
-  if (ports.sqs == nullptr) return warnings;
-  if (std::string warning = ports.process.auth->gatekeeper()->SqsKeyWarning(); !warning.empty()) {
+std::vector<std::string> SecurityWarnings(const ServedProcess& process,
+                                          const ListeningPorts& ports) {
+  std::vector<std::string> warnings = PlaintextWarnings(*process.tls, ports);
+  for (std::string& warning : process.tls->Warnings()) warnings.push_back(std::move(warning));
+  if (ports.empty()) return warnings;
+  for (std::string& warning : process.auth->Warnings()) warnings.push_back(std::move(warning));
+  if (!ports.contains(kSqsTls)) return warnings;
+  if (std::string warning = process.auth->gatekeeper()->SqsKeyWarning(); !warning.empty()) {
     warnings.push_back(std::move(warning));
   }
   return warnings;

@@ -31,11 +31,12 @@ absl::Status WarnOfJwtRules(const ServeConfig& config);
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member);
 
 // Whether any port listens beyond loopback. Any thread.
-bool ServesOtherMachines(const ServedPorts& ports);
+bool ServesOtherMachines(const ListeningPorts& ports);
 // One sentence for each port that accepts plaintext from other machines. Any thread.
-std::vector<std::string> PlaintextWarnings(const ServedPorts& ports);
+std::vector<std::string> PlaintextWarnings(const NodeTls& tls, const ListeningPorts& ports);
 // Those, and the warnings about certificates, token files and JWT keys. Any thread.
-std::vector<std::string> SecurityWarnings(const ServedPorts& ports);
+std::vector<std::string> SecurityWarnings(const ServedProcess& process,
+                                          const ListeningPorts& ports);
 
 }  // namespace holdfast
 
