@@ -507,7 +507,7 @@ PortCallbacks CallbacksInto(const ServedPorts* ports) {
 
 absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(ReadServeFiles(config, &node->process));  // before a data directory is made
-  RETURN_IF_ERROR(WarnOfJwtRules(config));
+  WarnOfJwtRules(node->process.auth_settings);
   node->process.tls->Watch();
   reasons->OnReload([&config, node] {
     node->process.tls->Reload();
@@ -603,7 +603,8 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 absl::Status CheckServeFiles(const ServeConfig& config) {
   ServedProcess process;
   RETURN_IF_ERROR(ReadServeFiles(config, &process));
-  return WarnOfJwtRules(config);
+  WarnOfJwtRules(process.auth_settings);
+  return absl::OkStatus();
 }
 
 int Serve(const ServeConfig& config) {

@@ -84,7 +84,7 @@ class NextStartReader {
 
 absl::Status ReadServeFiles(const ServeConfig& config, ServedProcess* process) {
   RETURN_IF_ERROR(CheckPushFiles(config));
-  RETURN_IF_ERROR(CheckAuthFiles(config));
+  ASSIGN_OR_RETURN(process->auth_settings, ReadAuthFiles(config));
   return OpenTls(config, process);
 }
 

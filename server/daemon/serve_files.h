@@ -15,7 +15,8 @@
 
 namespace holdfast {
 
-// Checks the files that the settings name, and sets process->tls. Errors name the file.
+// Checks the files that the settings name, and sets `tls` and `auth_settings`. Errors name the
+// file.
 absl::Status ReadServeFiles(const ServeConfig& config, ServedProcess* process);
 
 // The check of the running node's settings file, of the files that it names now, and of the small

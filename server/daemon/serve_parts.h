@@ -18,6 +18,7 @@
 
 #include "rpc/service.h"
 #include "server/auth/auth.h"
+#include "server/auth/auth_options.h"
 #include "server/cluster/cluster_admin.h"
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/cluster_service.h"
@@ -76,6 +77,7 @@ struct ServedProcess {
   std::shared_ptr<RuntimeSettings> settings;
   std::unique_ptr<NodeTls> tls;
   WorkerRegistry workers;
+  auth::AuthOptions auth_settings;     // with the files that the start has checked
   std::unique_ptr<auth::Auth> auth;    // starts with the services
   std::unique_ptr<AddressBook> names;  // of the other nodes
 };

@@ -107,8 +107,8 @@ absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls)
   return tls.CheckFitForCluster();
 }
 
-absl::Status CheckAuthFiles(const ServeConfig& config) {
-  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+absl::StatusOr<auth::AuthOptions> ReadAuthFiles(const ServeConfig& config) {
+  ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
   if (config.jwt_keys_token_file.starts_with("eyJ"))
     return absl::InvalidArgumentError("--jwt-keys-token-file takes a path, not the token");
   if (settings.fetches_jwt_keys()) {
@@ -129,17 +129,16 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
           absl::StrCat("could not use --jwt-keys: ", status.message()));
   }
   RETURN_IF_ERROR(auth::Auth::CheckSettings(settings));
-  return auth::TokenFiles(config.tokens_dir).Load();
+  RETURN_IF_ERROR(auth::TokenFiles(config.tokens_dir).Load());
+  return settings;
 }
 
-absl::Status WarnOfJwtRules(const ServeConfig& config) {
-  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+void WarnOfJwtRules(const auth::AuthOptions& settings) {
   if (settings.jwt_rules != nullptr) settings.jwt_rules->LogEditableClaims();
-  return absl::OkStatus();
 }
 
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
-  ASSIGN_OR_RETURN(auth::AuthOptions settings, ReadAuthOptions(config));
+  auth::AuthOptions settings = member->process.auth_settings;
   settings.mode =
       RequiresTokens(*member->data.security) ? auth::Mode::kRequired : auth::Mode::kOptional;
   auth::Auth::Options options = {.settings = settings,

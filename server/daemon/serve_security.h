@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/auth/auth_options.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_parts.h"
 
@@ -21,13 +23,14 @@ absl::Status OpenTls(const ServeConfig& config, ServedProcess* process);
 // Errors: FAILED_PRECONDITION if these settings would keep the members from talking to each other.
 absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls);
 
-// Checks the token files, the JWT rules and the settings for fetching keys, without any traffic.
+// Reads the JWT rules and the SQS keys. Also checks the token files and the settings for fetching
+// keys, without any traffic.
 // Errors: INVALID_ARGUMENT.
-absl::Status CheckAuthFiles(const ServeConfig& config);
-// Logs the rules that users might exploit. Errors: INVALID_ARGUMENT.
-absl::Status WarnOfJwtRules(const ServeConfig& config);
+absl::StatusOr<auth::AuthOptions> ReadAuthFiles(const ServeConfig& config);
+// Logs the rules that users might exploit.
+void WarnOfJwtRules(const auth::AuthOptions& settings);
 
-// Errors: those of Auth::Create. REQUIRES: the engine runs.
+// Errors: those of Auth::Create. REQUIRES: the engine runs, and the process has its auth_settings.
 absl::Status StartAuth(const ServeConfig& config, ServedMember* member);
 
 // Whether any port listens beyond loopback. Any thread.
