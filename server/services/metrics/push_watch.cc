@@ -41,48 +41,6 @@ std::string BacklogText(const SubscriberBacklog& subscriber, const PushBacklog& 
                       subscriber.lag.micros() / 1'000'000, " s behind");
 }
 
-struct FailedRequests {
-  uint64_t failed = 0;
-  uint64_t all = 0;
-};
-
-// Its requests since the mark. Zeros if only a few have failed.
-FailedRequests FailuresSince(const std::map<std::string, PushCounters>& mark,
-                             const SubscriberView& view) {
-  const PushCounters& now = view.requests;
-  const auto found = mark.find(view.name);
-  PushCounters old = found == mark.end() ? PushCounters() : found->second;
-  // A subscriber that is added again counts from zero.
-  if (now.failed < old.failed || now.succeeded < old.succeeded || now.throttled < old.throttled) {
-    old = {};
-  }
-  const uint64_t failed = now.failed - old.failed;
-  const uint64_t all = failed + (now.succeeded - old.succeeded) + (now.throttled - old.throttled);
-  if (failed < kFailuresOfFailingSubscriber || failed * 10 < all) return {};
-  return {.failed = failed, .all = all};
-}
-
-struct FailingSubscriber {
-  FailedRequests requests = {};
-  uint64_t missed_jobs = 0;
-  std::string reason = {};
-};
-
-std::string FailuresText(const FailingSubscriber& subscriber, const PushBacklog& all) {
-  std::string text;
-  if (subscriber.requests.failed > 0) {
-    text = absl::StrCat(" failed ", subscriber.requests.failed, " of its last ",
-                        subscriber.requests.all, " requests",
-                        subscriber.missed_jobs > 0 ? ", and" : "");
-  }
-  if (subscriber.missed_jobs > 0) {
-    absl::StrAppend(&text, " missed ", all.is_estimate ? "about " : "",
-                    CountOf(subscriber.missed_jobs, "job"),
-                    " that other subscribers have yet to receive");
-  }
-  return subscriber.reason.empty() ? text : absl::StrCat(text, " (", subscriber.reason, ")");
-}
-
 }  // namespace
 
 std::optional<PushBacklog> AwaitPushBacklog(Engine* engine, const std::string& queue) {
@@ -128,8 +86,9 @@ void PushWatch::Observe(const std::vector<PushSnapshot>& shards, std::vector<Que
   for (const Subject& subject : subjects) {
     JudgeLag(subject);
     MarkRequests(subject, now);
-    JudgeFailures(subject);
-    JudgePace(subject);
+    const Failures failures = RecentFailures(subject);
+    JudgeFailures(subject, failures);
+    JudgePace(subject, failures);
     JudgeCounters(subject, now);
   }
 }
@@ -192,18 +151,42 @@ void PushWatch::MarkRequests(const Subject& queue, MonotonicTime now) {
   }
 }
 
-void PushWatch::JudgeFailures(const Subject& queue) {
+PushWatch::Failures PushWatch::RecentFailures(const Subject& queue) {
+  const std::map<std::string, PushCounters>& mark = queue.watched->older_requests;
+  Failures failures;
+  for (const SubscriberView& view : queue.subscribers) {
+    const PushCounters& now = view.requests;
+    const auto found = mark.find(view.name);
+    PushCounters old = found == mark.end() ? PushCounters() : found->second;
+    // A subscriber that is added again counts from zero.
+    if (now.failed < old.failed || now.succeeded < old.succeeded || now.throttled < old.throttled) {
+      old = {};
+    }
+    const uint64_t failed = now.failed - old.failed;
+    const uint64_t all = failed + (now.succeeded - old.succeeded) + (now.throttled - old.throttled);
+    if (failed < kFailuresOfFailingSubscriber || failed * 10 < all) continue;
+    failures[view.name] = {.failed = failed, .all = all};
+  }
+  return failures;
+}
+
+void PushWatch::JudgeFailures(const Subject& queue, const Failures& failures) {
+  struct Failing {
+    FailedRequests requests = {};
+    uint64_t missed_jobs = 0;
+    std::string reason = {};
+  };
   const PushBacklog& backlog = queue.watched->backlog;
-  std::map<std::string, FailingSubscriber> failing;
+  std::map<std::string, Failing> failing;
   for (const SubscriberBacklog& each : backlog.subscribers) {
     if (each.missed_jobs == 0) continue;
     failing[each.name] = {.missed_jobs = each.missed_jobs, .reason = each.missed_reason};
   }
   for (const SubscriberView& view : queue.subscribers) {
-    const FailedRequests requests = FailuresSince(queue.watched->older_requests, view);
+    const auto requests = failures.find(view.name);
     // One that is down has its own problem.
-    if (requests.failed == 0 || view.condition == SubscriberCondition::kDown) continue;
-    failing[view.name].requests = requests;
+    if (requests == failures.end() || view.condition == SubscriberCondition::kDown) continue;
+    failing[view.name].requests = requests->second;
     failing[view.name].reason = view.reason;
   }
   if (failing.empty()) return;
@@ -211,15 +194,20 @@ void PushWatch::JudgeFailures(const Subject& queue) {
     return std::tuple(each.second.missed_jobs, each.second.requests.failed);
   });
   QueueSample& sample = *queue.sample;
-  std::string message =
-      absl::StrCat(SubscriberOfQueueText(name, sample), " has", FailuresText(worst, backlog));
+  const auto [failed, all] = worst.requests;
+  const FailingSubscriberWords words = {
+      .failed_requests = failed > 0 ? absl::StrCat(failed, " of its last ", all) : "",
+      .missed_jobs = worst.missed_jobs,
+      .is_estimate = backlog.is_estimate,
+      .reason = worst.reason};
+  std::string message = SubscriberOfQueueText(name, sample) + FailingSubscriberText(words);
   if (failing.size() > 1) {
     absl::StrAppend(&message, ". It is the worst of ", failing.size(), " failing subscribers");
   }
   sample.push_problems.push_back({ProblemKind::kSubscriberFailing, std::move(message)});
 }
 
-void PushWatch::JudgePace(const Subject& queue) {
+void PushWatch::JudgePace(const Subject& queue, const Failures& failures) {
   QueueSample& sample = *queue.sample;
   const PushBacklog& backlog = queue.watched->backlog;
   const bool was_paced = std::exchange(queue.watched->is_paced, false);
@@ -230,8 +218,7 @@ void PushWatch::JudgePace(const Subject& queue) {
     if (view == queue.subscribers.end() || view->condition != SubscriberCondition::kFlowing)
       continue;
     // More requests at once would only add to its trouble.
-    if (view->is_throttled || FailuresSince(queue.watched->older_requests, *view).failed > 0)
-      continue;
+    if (view->is_throttled || failures.contains(view->name)) continue;
     // A slot that is free for a moment does not end the problem.
     if (!(was_paced ? view->is_slowed : view->is_paced) || each.due_jobs <= view->in_flight)
       continue;

@@ -66,6 +66,11 @@ class PushWatch {
     bool is_late = false;
     bool is_paced = false;
   };
+  struct FailedRequests {
+    uint64_t failed = 0;
+    uint64_t all = 0;
+  };
+  using Failures = std::map<std::string, FailedRequests>;  // by subscriber
   // One queue during Observe.
   struct Subject {
     const PushQueueView* view = nullptr;
@@ -77,8 +82,10 @@ class PushWatch {
   void ReadBacklogs(std::vector<Subject> subjects);
   static void JudgeLag(const Subject& queue);
   static void MarkRequests(const Subject& queue, MonotonicTime now);
-  static void JudgeFailures(const Subject& queue);
-  static void JudgePace(const Subject& queue);
+  // The requests since the older mark. Leaves out a subscriber if only a few have failed.
+  static Failures RecentFailures(const Subject& queue);
+  static void JudgeFailures(const Subject& queue, const Failures& failures);
+  static void JudgePace(const Subject& queue, const Failures& failures);
   static void JudgeCounters(const Subject& queue, MonotonicTime now);
 
   const Parts parts_;

@@ -322,17 +322,13 @@ void AddCauseOfSlowStandby(const WaitFacts& facts, std::vector<WaitCause>* cause
 }
 
 WaitCause CauseOfFailingSubscriber(const SubscriberFailures& subscriber) {
-  std::string message = "the subscriber " + subscriber.name + " has";
-  if (subscriber.in_a_row > 0) {
-    absl::StrAppend(&message, " failed its last ", subscriber.in_a_row, " requests",
-                    subscriber.missed_jobs > 0 ? ", and" : "");
-  }
-  if (subscriber.missed_jobs > 0) {
-    absl::StrAppend(&message, " missed ", subscriber.is_estimate ? "about " : "",
-                    CountOf(subscriber.missed_jobs, "job"),
-                    " that other subscribers have yet to receive");
-  }
-  if (!subscriber.reason.empty()) absl::StrAppend(&message, " (", subscriber.reason, ")");
+  const FailingSubscriberWords words = {
+      .failed_requests =
+          subscriber.in_a_row > 0 ? absl::StrCat("its last ", subscriber.in_a_row) : "",
+      .missed_jobs = subscriber.missed_jobs,
+      .is_estimate = subscriber.is_estimate,
+      .reason = subscriber.reason};
+  const std::string message = "the subscriber " + subscriber.name + FailingSubscriberText(words);
   return {.kind = WaitKind::kSubscriberFailing, .message = message, .needs_action = true};
 }
 
