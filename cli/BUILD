@@ -91,6 +91,7 @@ holdfast_package(
         "//proto/holdfast/v1",
         "//queue",
         "//server/auth",
+        "//server/cluster/status",
         "//server/config",
         "//server/engine/codec",
         "//server/frontend/beanstalk/binlog",

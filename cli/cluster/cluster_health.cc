@@ -29,10 +29,9 @@ std::string NodesAre(const std::vector<uint64_t>& nodes) {
 }
 
 constexpr char kStepsAfterLostNodes[] =
-    ". Start the missing nodes. If they have new addresses, follow \"Change all addresses at "
-    "once\" "
-    "in docs/operations.md, which loses nothing. If they are lost, see holdfast cluster recover "
-    "--help. A recovery can lose or repeat jobs";
+    ". Start the missing nodes. If they have new addresses, follow "
+    "\"Change all addresses at once\" in docs/operations.md, which loses nothing. If they are "
+    "lost, see holdfast cluster recover --help. A recovery can lose or repeat jobs";
 
 // What is wrong with the shards of a cluster that has all its members. Empty: nothing.
 std::string WeakShardsText(const v1::ClusterView& view) {
@@ -167,13 +166,6 @@ bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
     return IsVotingMember(each) && each.connected();
   });
   return 2 * (up - 1) <= voters;
-}
-
-std::string FindingOf(const v1::Member& member, std::string_view kind) {
-  for (const v1::Finding& finding : member.status().findings()) {
-    if (finding.kind() == kind) return finding.message();
-  }
-  return "";
 }
 
 bool IsPlaced(const v1::ClusterView& view) {

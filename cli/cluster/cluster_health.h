@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "absl/status/status.h"
 #include "proto/holdfast/v1/admin.pb.h"
@@ -30,9 +29,6 @@ bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard
 // Whether some shard would stop if the other members could no longer reach the node.
 // REQUIRES: the answer to GetCluster.
 bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node);
-
-// The message of the member's first finding of this kind. Empty: it reports none.
-std::string FindingOf(const v1::Member& member, std::string_view kind);
 
 // FAILED_PRECONDITION: the cluster's feature level has no standbys.
 absl::Status CheckLevelHasStandbys(const v1::ClusterView& view);

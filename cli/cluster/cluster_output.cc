@@ -19,6 +19,7 @@
 #include "client/duration.h"
 #include "client/endpoint_list.h"
 #include "queue/model/feature_level.h"
+#include "server/cluster/status/finding_list.h"
 
 namespace holdfast {
 namespace {
@@ -202,7 +203,7 @@ std::string CanStopText(const v1::ClusterView& view) {
   bool is_known = false;
   for (const v1::Member& member : view.members()) {
     is_known |= member.can_stop() || !member.stop_obstacle().empty();
-    if (!member.stop_obstacle().empty() || !FindingOf(member, "start_blocked").empty()) {
+    if (!member.stop_obstacle().empty() || !FindingOf(member.status(), "start_blocked").empty()) {
       needed.push_back(member.node_id());
     }
   }

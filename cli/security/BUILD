@@ -20,6 +20,7 @@ holdfast_package(
         "//queue",
         "//server/auth",
         "//server/cluster/data_dir",
+        "//server/cluster/status",
         "//server/config",
         "//server/net/tls",
         "//server/services/backup",

@@ -16,6 +16,7 @@
 #include "proto/holdfast/placement/v1/placement.pb.h"
 #include "queue/model/feature_level.h"
 #include "server/auth/calendar.h"
+#include "server/cluster/status/finding_list.h"
 
 namespace holdfast {
 namespace {
@@ -42,10 +43,8 @@ std::string WhyMemberIsOpen(const v1::NodeStatus& status) {
   if (!status.requires_tokens()) {
     return " accepts clients without a token. Set auth = required, and restart it";
   }
-  for (const v1::Finding& finding : status.findings()) {
-    if (finding.kind() == "node_open") return ": " + finding.message();
-  }
-  return "";
+  const std::string door = FindingOf(status, "node_open");
+  return door.empty() ? "" : ": " + door;
 }
 
 std::vector<ClusterVerdict> JudgeCluster(const v1::ClusterView& view) {
@@ -60,11 +59,10 @@ std::vector<ClusterVerdict> JudgeCluster(const v1::ClusterView& view) {
 // It appears only as a failure, because no node can rule out a cluster that it does not reach.
 void AddSecondClusterVerdict(const v1::ClusterView& view, std::vector<ClusterVerdict>* verdicts) {
   for (const v1::Member& member : view.members()) {
-    for (const v1::Finding& finding : member.status().findings()) {
-      if (finding.kind() != "second_cluster") continue;
-      verdicts->insert(verdicts->begin(), {"second_cluster", "", finding.message()});
-      return;
-    }
+    const std::string why = FindingOf(member.status(), "second_cluster");
+    if (why.empty()) continue;
+    verdicts->insert(verdicts->begin(), {"second_cluster", "", why});
+    return;
   }
 }
 
@@ -125,7 +123,7 @@ std::string WhyClusterIsOpen(const v1::ClusterView& view) {
     }
   }
   for (const v1::Member& member : view.members()) {
-    if (std::string why = FindingOf(member, "tokens_differ"); !why.empty()) return why;
+    if (std::string why = FindingOf(member.status(), "tokens_differ"); !why.empty()) return why;
   }
   return unknown;
 }
@@ -168,7 +166,7 @@ std::string WhyNoNodeCanBeLost(const v1::ClusterView& view) {
 
 std::string WhyNodeCannotRestart(const v1::ClusterView& view) {
   for (const v1::Member& member : view.members()) {
-    const std::string why = FindingOf(member, "start_blocked");
+    const std::string why = FindingOf(member.status(), "start_blocked");
     if (why.empty() || member.state() == v1::MEMBER_STATE_LEAVING) continue;
     return absl::StrCat("node ", member.node_id(), ": ", why);
   }

@@ -13,6 +13,7 @@
 #include "replication/transport/peer_types.h"
 #include "server/api/failure.h"
 #include "server/cluster/status/cluster_status.h"
+#include "server/cluster/status/finding_list.h"
 #include "server/config/member_address.h"
 
 namespace holdfast {
@@ -78,10 +79,8 @@ void RefuseCall(rpc::Call* call, const FieldError& error) {
 
 void AddStartObstacle(const peer::v1::NodeReport& report,
                       std::map<NodeId, std::string>* obstacles) {
-  for (const v1::Finding& finding : report.status().findings()) {
-    if (finding.kind() == "start_blocked")
-      (*obstacles)[NodeId(report.node_id())] = finding.message();
-  }
+  std::string why = FindingOf(report.status(), "start_blocked");
+  if (!why.empty()) (*obstacles)[NodeId(report.node_id())] = std::move(why);
 }
 
 }  // namespace

@@ -7,6 +7,13 @@
 
 namespace holdfast {
 
+std::string FindingOf(const v1::NodeStatus& status, std::string_view kind) {
+  for (const v1::Finding& finding : status.findings()) {
+    if (finding.kind() == kind) return finding.message();
+  }
+  return "";
+}
+
 void FindingList::Add(uint64_t node, const v1::NodeStatus& status) {
   constexpr int kOfAKindMax = 16;
   for (const v1::Finding& finding : status.findings()) {

@@ -1,5 +1,5 @@
-// Merges the findings of several nodes. One about the whole cluster shows once, however many nodes
-// report it.
+// Looks up a node's findings, and merges those of several nodes. One about the whole cluster shows
+// once, however many nodes report it.
 //
 // Bounds: the first 16 of each kind, so that they leave room for other problems in a list.
 // Thread-safety: thread-compatible.
@@ -9,11 +9,15 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "proto/holdfast/v1/admin.pb.h"
 
 namespace holdfast {
+
+// The message of the node's first finding of this kind. Empty: it reports none.
+std::string FindingOf(const v1::NodeStatus& status, std::string_view kind);
 
 class FindingList {
  public:

@@ -9,6 +9,7 @@
 #include "replication/node/standby_watch.h"
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/peers/join.h"
+#include "server/cluster/status/finding_list.h"
 
 namespace holdfast {
 namespace {
@@ -142,10 +143,7 @@ std::string WhyUnfitToServe(const v1::NodeStatus& status) {
   if (IsDiskFull(status)) {
     return "its disk is nearly full, so it would reject new jobs. Add disk space";
   }
-  for (const v1::Finding& finding : status.findings()) {
-    if (finding.kind() == "standby_unprotected") return finding.message();
-  }
-  return "";
+  return FindingOf(status, "standby_unprotected");
 }
 
 std::string WhyNoRoomForFailover(const v1::NodeStatus& status) {
