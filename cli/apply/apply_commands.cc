@@ -134,7 +134,7 @@ void RunApplyPlan(CliContext* context, const ApplyPlan& plan, const ApplyArgumen
                  done.size(), plan.steps.size());
   }
   for (const std::string& note : plan.notes)
-    std::fprintf(stderr, "holdfast: %s\n", Printable(note).c_str());
+    std::fprintf(stderr, "holdfast: %s\n", context->Pastable(Printable(note)).c_str());
   if (context->json())
     return context->PrintJson({{"changes", done}, {"dry_run", arguments.dry_run}});
   if (plan.steps.empty()) {

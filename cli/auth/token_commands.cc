@@ -224,7 +224,7 @@ void PrintTokenSubscriptions(const auth::v1::RevokeTokenResponse& response, CliC
     if (context->json())
       context->PrintJson({{"queue", each.queue()}, {"subscriber", each.subscriber()}});
     // The token's holder chose the name, so it must not pass for a flag.
-    std::fprintf(stderr, "  holdfast push unsubscribe %s%s %s\n",
+    std::fprintf(stderr, "  %s %s%s %s\n", context->Pastable("holdfast push unsubscribe").c_str(),
                  each.subscriber().starts_with('-') ? "-- " : "", ShellWord(each.queue()).c_str(),
                  ShellWord(each.subscriber()).c_str());
   }

@@ -109,7 +109,7 @@ void WarnIfNoCut(const backup::v1::Header& header) {
       "another queue may be missing, or there twice");
 }
 
-void WarnOfPausedPushes(const std::vector<std::string>& queues) {
+void WarnOfPausedPushes(const std::vector<std::string>& queues, const std::string& resume_command) {
   constexpr size_t kNamedMax = 20;
   if (queues.empty()) return;
   const std::span<const std::string> named(queues.data(), std::min(queues.size(), kNamedMax));
@@ -117,7 +117,7 @@ void WarnOfPausedPushes(const std::vector<std::string>& queues) {
       "push queues are paused, so that they call no receiver by surprise: ",
       Printable(absl::StrJoin(named, ", ")),
       queues.size() > kNamedMax ? absl::StrCat(" and ", queues.size() - kNamedMax, " more") : "",
-      ". To let one push: holdfast resume ", ShellWord(queues.front())));
+      ". To let one push: ", resume_command, " ", ShellWord(queues.front())));
 }
 
 absl::StatusOr<uint64_t> ParseBackupRate(std::string text) {
@@ -299,7 +299,7 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
     for (const ShardId shard : node.shards) json["restored_shards"].push_back(shard.value());
   }
   if (!node.paused_queues.empty()) json["paused_queues"] = node.paused_queues;
-  WarnOfPausedPushes(node.paused_queues);
+  WarnOfPausedPushes(node.paused_queues, "holdfast resume");
   PrintBackupResult(
       *context, json,
       absl::StrCat(
@@ -368,8 +368,9 @@ void WarnOfLosses(const QueueRestorer::Counts& counts) {
   }
 }
 
-void WarnOfPushLosses(const QueueRestorer::Counts& counts, const PushRestorer& pushes) {
-  WarnOfPausedPushes(pushes.paused_queues());
+void WarnOfPushLosses(const CliContext& context, const QueueRestorer::Counts& counts,
+                      const PushRestorer& pushes) {
+  WarnOfPausedPushes(pushes.paused_queues(), context.Pastable("holdfast resume"));
   if (counts.not_pushing > 0) {
     WarnOfBackup(absl::StrCat(
         "queues that have other options by now do not get their push settings back (queues: ",
@@ -433,7 +434,7 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
         arguments.round + 1, " (jobs: ", counts.restored_before, ")"));
   }
   WarnOfLosses(counts);
-  WarnOfPushLosses(counts, pushes);
+  WarnOfPushLosses(*context, counts, pushes);
   for (const std::string& line : restorer.omissions().Describe(&context->client())) {
     WarnOfBackup(line);
   }

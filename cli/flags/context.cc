@@ -164,7 +164,8 @@ void CliContext::ExplainOnce(const std::string& reason) {
 }
 
 void CliContext::Misuse(const absl::Status& status) {
-  std::fprintf(stderr, "holdfast: %s\n", Printable(std::string(status.message())).c_str());
+  std::fprintf(stderr, "holdfast: %s\n",
+               Pastable(Printable(std::string(status.message()))).c_str());
   SetExit(kExitUsage);
 }
 
@@ -172,8 +173,8 @@ void CliContext::FailItem(const std::string& what, const google::rpc::Status& er
   const absl::Status status = FromRpcStatus(error);
   const std::string reason = DetailsOf(status).reason;
   std::fprintf(stderr, "holdfast: %s: %s%s%s%s\n", Printable(what).c_str(),
-               Printable(std::string(status.message())).c_str(), reason.empty() ? "" : " [",
-               reason.c_str(), reason.empty() ? "" : "]");
+               Pastable(Printable(std::string(status.message()))).c_str(),
+               reason.empty() ? "" : " [", reason.c_str(), reason.empty() ? "" : "]");
   ExplainOnce(reason);
   SetExit(kExitRefused);
 }

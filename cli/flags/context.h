@@ -86,7 +86,7 @@ class CliContext {
   void PrintJson(const nlohmann::json& json) const;
   // Prints a line at once, unless the format is JSON.
   void Say(const std::string& line) const;
-  // `text`, in which each suggested `holdfast cluster` command has this one's connection flags.
+  // `text`, in which each suggested command has this one's connection flags.
   std::string Pastable(const std::string& text) const;
 
  private:

@@ -148,11 +148,12 @@ void RunJobsEdit(CliContext* context, const JobsEditArguments& arguments) {
   context->Say(absl::StrCat(response->job_id()));
   if (!job->has_origin()) return;
   const std::string queue = ShellWord(job->queue());
-  std::fputs(absl::StrCat("holdfast: the copy is still a dead letter in ", queue,
-                          ". To send that queue's dead letters back: holdfast jobs move --queue ",
-                          queue, " --to-origin\n")
-                 .c_str(),
-             stderr);
+  std::fputs(
+      absl::StrCat("holdfast: the copy is still a dead letter in ", queue,
+                   ". To send that queue's dead letters back: ",
+                   context->Pastable("holdfast jobs move"), " --queue ", queue, " --to-origin\n")
+          .c_str(),
+      stderr);
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ void PrintJob(CliContext* context, const v1::Job& job,
     if (!pushes.statuses().empty()) json["push_statuses"] = PushStatusesJson(pushes);
     return context->PrintJson(json);
   }
-  std::printf("%s%sbody:\n", JobText(job).c_str(), PushStatusesText(pushes).c_str());
+  std::printf("%s%sbody:\n", JobText(job).c_str(), PushStatusesText(*context, pushes).c_str());
   PrintBody(job.body(), stdout);
 }
 
@@ -193,9 +193,8 @@ absl::StatusOr<v1::ListJobsRequest> JobSelectionOf(const InspectArguments& argum
 void HintIfHistoryIsOff(CliContext* context, const std::string& name) {
   const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(name);
   if (!queue.ok() || FromProto(queue->keep_finished()) > absl::ZeroDuration()) return;
-  std::fprintf(
-      stderr, "holdfast: history is off. To turn it on: holdfast queue set %s --keep-finished 7d\n",
-      ShellWord(name).c_str());
+  std::fprintf(stderr, "holdfast: history is off. To turn it on: %s %s --keep-finished 7d\n",
+               context->Pastable("holdfast queue set").c_str(), ShellWord(name).c_str());
 }
 
 bool HasDefaultState(const InspectArguments& arguments) {

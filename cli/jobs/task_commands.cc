@@ -257,9 +257,8 @@ void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
   const auto task = CallManage<manage::v1::Task>(context, "StartTask", request);
   if (!task.has_value()) return;
   if (arguments.no_wait) return PrintTask(context, *task);
-  std::fprintf(stderr,
-               "holdfast: the task runs on the server. To stop it: holdfast task cancel %s\n",
-               Printable(task->id()).c_str());
+  std::fprintf(stderr, "holdfast: the task runs on the server. To stop it: %s %s\n",
+               context->Pastable("holdfast task cancel").c_str(), Printable(task->id()).c_str());
   if (!AwaitTask(context, task->id()) || !arguments.state.empty() || !arguments.jobs.empty())
     return;
   v1::ListJobsRequest selection;

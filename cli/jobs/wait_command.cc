@@ -169,7 +169,9 @@ std::string TransitNoteOfJob(CliContext* context, uint64_t id) {
 bool SayIfJobIsInTransit(CliContext* context, uint64_t id) {
   const std::string note = TransitNoteOfJob(context, id);
   if (note.empty()) return false;
-  std::fputs(absl::StrCat("holdfast: job ", id, ": ", Printable(note), "\n").c_str(), stderr);
+  std::fputs(
+      absl::StrCat("holdfast: job ", id, ": ", context->Pastable(Printable(note)), "\n").c_str(),
+      stderr);
   context->SetExit(kExitNothing);
   return true;
 }
@@ -177,8 +179,8 @@ bool SayIfJobIsInTransit(CliContext* context, uint64_t id) {
 void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue) {
   ExplainMissingItem(
       context, absl::StrCat("holdfast: no job ", id,
-                            "\nholdfast: a finished job has a record only while history is on: "
-                            "holdfast queue set ",
+                            "\nholdfast: a finished job has a record only while history is on: ",
+                            context->Pastable("holdfast queue set "),
                             queue.empty() ? "QUEUE" : ShellWord(queue), " --keep-finished 7d\n"));
   context->SetExit(kExitNothing);
 }

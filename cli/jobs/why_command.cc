@@ -50,10 +50,7 @@ absl::StatusOr<manage::v1::WhyRequest> WhyRequestOf(const WhyArguments& argument
 
 void RunWhyCommand(CliContext* context, const WhyArguments& arguments) {
   absl::StatusOr<manage::v1::WhyRequest> request = WhyRequestOf(arguments);
-  if (!request.ok()) {
-    return context->Misuse(
-        absl::InvalidArgumentError(context->Pastable(std::string(request.status().message()))));
-  }
+  if (!request.ok()) return context->Misuse(request.status());
   if (arguments.key.has_value()) {
     const std::optional<uint64_t> id = ResolveJobId(context, 0, arguments.key);
     if (!id.has_value()) return;

@@ -62,7 +62,7 @@ void RunPushShow(CliContext* context, const PushArguments& arguments) {
   json["version"] = response->version();
   json["activities"] = PushActivitiesJson(*response);
   if (response->has_progress()) json["progress"] = PushProgressJson(response->progress());
-  PrintPushResult(*context, json, PushSettingsText(arguments.queue, *response));
+  PrintPushResult(*context, json, PushSettingsText(*context, arguments.queue, *response));
 }
 
 void RunPushStatus(CliContext* context, const PushArguments& arguments) {
@@ -79,7 +79,7 @@ void RunPushStatus(CliContext* context, const PushArguments& arguments) {
       response->statuses().empty()
           ? absl::StrCat("job ", *id, " of queue ", Printable(response->queue()),
                          " has no subscribers\n")
-          : PushStatusesText(*response));
+          : PushStatusesText(*context, *response));
 }
 
 void RunPushRotate(CliContext* context, const PushArguments& arguments) {

@@ -102,7 +102,7 @@ bool StopPushing(CliContext* context, const std::string& queue) {
   if (!context->Call<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request))
     return false;
   if (!removed.empty()) std::fprintf(stderr, "holdfast: unsubscribed %s\n", removed.c_str());
-  std::fputs(hint.c_str(), stderr);
+  std::fputs(context->Pastable(hint).c_str(), stderr);
   return true;
 }
 

@@ -45,7 +45,7 @@ void AppendPushSecretLines(std::string* out, const std::string& indent,
   }
 }
 
-void AppendPushActivityLines(std::string* out, const std::string& queue,
+void AppendPushActivityLines(std::string* out, const CliContext& context, const std::string& queue,
                              const push::v1::SubscriberActivity& activity) {
   const std::string reason = activity.reason().empty() ? "" : " (" + activity.reason() + ")";
   AppendPushLine(out, "  pace",
@@ -56,9 +56,10 @@ void AppendPushActivityLines(std::string* out, const std::string& queue,
                    absl::StrCat(activity.unfinished_responses(), ", which count as delivered"));
   }
   if (activity.has_hold_end_time()) {
-    AppendPushLine(out, "  on hold",
-                   absl::StrCat("until ", TimeText(activity.hold_end_time()), reason,
-                                ". To end it: holdfast resume ", ShellWord(queue)));
+    AppendPushLine(
+        out, "  on hold",
+        absl::StrCat("until ", TimeText(activity.hold_end_time()), reason,
+                     context.Pastable(". To end it: holdfast resume "), ShellWord(queue)));
   }
   if (activity.has_down_time()) {
     AppendPushLine(out, "  down", absl::StrCat("since ", TimeText(activity.down_time()), reason));
@@ -202,7 +203,8 @@ nlohmann::json PushStatusesJson(const push::v1::GetPushStatusResponse& response)
   return out;
 }
 
-std::string PushSettingsText(const std::string& queue, const push::v1::GetPushResponse& response) {
+std::string PushSettingsText(const CliContext& context, const std::string& queue,
+                             const push::v1::GetPushResponse& response) {
   const push::v1::PushSettings& settings = response.settings();
   std::string out;
   AppendPushLine(&out, "push", PushModeWord(settings));
@@ -211,7 +213,8 @@ std::string PushSettingsText(const std::string& queue, const push::v1::GetPushRe
     AppendSubscriberLines(&out, each);
     AppendBacklogLine(&out, each.name(), response.progress());
     for (const push::v1::SubscriberActivity& activity : response.activities()) {
-      if (activity.subscriber() == each.name()) AppendPushActivityLines(&out, queue, activity);
+      if (activity.subscriber() == each.name())
+        AppendPushActivityLines(&out, context, queue, activity);
     }
   }
   if (const auto jobs = response.progress().unmatched_jobs(); jobs > 0) {
@@ -261,7 +264,8 @@ std::string PushSecretsText(const PushSecretMessages& secrets) {
   return out;
 }
 
-std::string PushStatusesText(const push::v1::GetPushStatusResponse& response) {
+std::string PushStatusesText(const CliContext& context,
+                             const push::v1::GetPushStatusResponse& response) {
   std::string out;
   for (const push::v1::PushStatus& status : response.statuses()) {
     AppendPushLine(&out, "subscriber", status.subscriber());
@@ -279,7 +283,8 @@ std::string PushStatusesText(const push::v1::GetPushStatusResponse& response) {
     AppendPushLine(&out,
                    status.state() == push::v1::PUSH_STATE_ACCEPTED ? "  ack due" : "  next try",
                    TimeText(status.due_time()));
-    if (status.has_activity()) AppendPushActivityLines(&out, response.queue(), status.activity());
+    if (status.has_activity())
+      AppendPushActivityLines(&out, context, response.queue(), status.activity());
   }
   return out;
 }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "cli/flags/context.h"
 #include "cli/push/push_requests.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 
@@ -20,11 +21,13 @@ nlohmann::json PushSecretsJson(const PushSecretMessages& secrets);
 nlohmann::json PushStatusesJson(const push::v1::GetPushStatusResponse& response);
 
 // Lines of the form "name: value".
-std::string PushSettingsText(const std::string& queue, const push::v1::GetPushResponse& response);
+std::string PushSettingsText(const CliContext& context, const std::string& queue,
+                             const push::v1::GetPushResponse& response);
 // Indented. Empty if the subscriber gets all jobs.
 std::string PushFilterText(const push::v1::Subscriber& subscriber);
 std::string PushSecretsText(const PushSecretMessages& secrets);
-std::string PushStatusesText(const push::v1::GetPushStatusResponse& response);
+std::string PushStatusesText(const CliContext& context,
+                             const push::v1::GetPushStatusResponse& response);
 
 }  // namespace holdfast
 

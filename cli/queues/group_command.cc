@@ -112,7 +112,7 @@ void RunGroupsCommand(CliContext* context, GroupListArguments arguments) {
     std::printf("no %s%sgroups%s\n", is_narrowed ? "matching " : "",
                 arguments.waiting ? "waiting " : "", arguments.overridden ? " with overrides" : "");
   } else {
-    std::fputs(JobGroupsText(arguments.queue, *groups, absl::Now()).c_str(), stdout);
+    std::fputs(JobGroupsText(*context, arguments.queue, *groups, absl::Now()).c_str(), stdout);
   }
   std::fflush(stdout);
   if (is_incomplete) {

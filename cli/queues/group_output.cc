@@ -125,8 +125,8 @@ std::string GroupOverridesText(const v1::GroupOverrides& overrides) {
   return absl::StrJoin(parts, ", ");
 }
 
-std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
-                          absl::Time now) {
+std::string JobGroupsText(const CliContext& context, const std::string& queue,
+                          const std::vector<v1::JobGroup>& groups, absl::Time now) {
   std::vector<TableRow> rows = {
       {"GROUP", "READY", "DELAYED", "RESERVED", "BURIED", "OLDEST JOB", "AGE", "WAITS FOR"}};
   const bool shows_overrides = std::ranges::any_of(groups, &v1::JobGroup::has_overrides);
@@ -160,7 +160,7 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
                     queue.empty() ? " of queue " + ShellWord(group.queue()) : "", " ",
                     GroupWaitText(queue.empty() ? group.queue() : queue, group, now), "\n");
   }
-  return TableText(rows) + reasons + sums_note;
+  return TableText(rows) + context.Pastable(reasons + sums_note);
 }
 
 }  // namespace holdfast

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "cli/flags/context.h"
 #include "proto/holdfast/v1/queue.pb.h"
 
 namespace holdfast {
@@ -20,8 +21,8 @@ std::string GroupOverridesText(const v1::GroupOverrides& overrides);
 
 // A table. Below it, each group that waits has the reason and the commands that would free it.
 // If `queue` is empty, each group shows its own. A group without one is a sum over several queues.
-std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
-                          absl::Time now);
+std::string JobGroupsText(const CliContext& context, const std::string& queue,
+                          const std::vector<v1::JobGroup>& groups, absl::Time now);
 
 }  // namespace holdfast
 

@@ -202,7 +202,7 @@ void PrintQueue(CliContext* context, const v1::Queue& sent,
   }
   std::printf("%s", QueueText(queue).c_str());
   if (!queue.pushes()) return;
-  std::fputs(push ? PushSettingsText(queue.name(), *push).c_str() : "push: on\n", stdout);
+  std::fputs(push ? PushSettingsText(*context, queue.name(), *push).c_str() : "push: on\n", stdout);
 }
 
 void GetQueue(CliContext* context, const QueueArguments& arguments) {

@@ -98,6 +98,25 @@ class QueueFormsTest(HabitsCase):
             self.assertIn(hint, self.error(line, 2), line)
         self.assertEqual((self.buried("mail"), self.buried("555")), (1, 1))
 
+    def test_hints_keep_the_endpoint(self) -> None:
+        """Without it, a pasted command changed whichever cluster ran on the default address."""
+        job = self.bury("mail")
+        self.cli("queue", "set", "ordered", "--group-ordered")
+        stuck = self.cli("enqueue", "ordered", "x", "--group", "holdfast why").stdout.strip()
+        self.cli("reserve", "ordered", "--lease", "1h")
+        self.cli("enqueue", "ordered", "y", "--group", "holdfast why")
+        program = f"holdfast --endpoint {self.node.address}"
+        for line, code, hint in (
+                (f"jobs edit {job}", 2, f"{program} jobs kick {job}"),
+                ("jobs list mail --state finished", 0, f"{program} queue set mail --keep-finished"),
+                ("jobs wait 999999", 3, f"{program} queue set QUEUE --keep-finished"),
+                ("jobs retry --queue mail --yes", 0, f"{program} task cancel "),
+                ("queue groups ordered", 0, f"{program} jobs delete {stuck} --cancel-reserved"),
+                ("queue groups ordered", 0, "\nholdfast why  ")):  # A name is no command.
+            done = self.cli(*line.split(), "--endpoint", self.node.address, codes=[code],
+                            env={"HOLDFAST_ENDPOINT": ""})
+            self.assertIn(hint, done.stdout + done.stderr, line)
+
     def test_a_number_keeps_its_meaning(self) -> None:
         job = self.bury("mail")
         self.assertIn(f"holdfast jobs kick {job}", self.error(f"kick {job}", 1))
