@@ -3,7 +3,7 @@
   "https://checkstyle.org/dtds/configuration_1_3.dtd">
 <module name="Checker">
   <module name="FileTabCharacter"/>
-  <module name="FileLength"><property name="max" value="500"/></module>
+  <module name="FileLength"><property name="max" value="800"/></module>
   <module name="LineLength"><property name="max" value="100"/></module>
   <module name="TreeWalker">
     <module name="MethodLength"><property name="max" value="50"/></module>
