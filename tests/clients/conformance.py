@@ -24,7 +24,7 @@ from tests.clients.verdicts import judge, table
 
 COMMANDS = {
     "python": [sys.executable, "client/python/tests/conformance.py"],
-    "node": ["node", "client/node/conformance.mjs"],
+    "node": ["node", "client/node/test/conformance.mjs"],
 }
 QUEUE_OPTIONS = ("--default-lease", "2s", "--max-attempts", "8", "--backoff-min", "100ms",
                  "--backoff-max", "1s")

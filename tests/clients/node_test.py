@@ -56,7 +56,7 @@ def check_secure_starter(holdfast: str, folder: pathlib.Path) -> None:
 
 def check_endings_in_processes(holdfast: str, package: pathlib.Path) -> None:
     """Starts a process for each row, which is too slow for CI."""
-    command = ["env", "ENDINGS_PROCESSES=1", "node", str(package / "conformance.mjs")]
+    command = ["env", "ENDINGS_PROCESSES=1", "node", str(package / "test/conformance.mjs")]
     wrong = handler_endings.disagreements(holdfast, handler_endings.Subject("node", command))
     # A child is killed 1 s after its timeout. That ends its futures before their gate opens.
     killed = "timed_out, before its work had ended"
@@ -88,7 +88,7 @@ def main(holdfast):
             assert signatures.compare("node", signatures.read_node(package))
             run("npm", "run", "--silent", "lint", cwd=package)
             run("npm", "test", "--silent", cwd=package, env=environment)
-            compare.check(holdfast, ["node", package / "interpreter.mjs"], Dialect())
+            compare.check(holdfast, ["node", package / "test/interpreter.mjs"], Dialect())
             starters.check_starter(holdfast, "node", "node", package / "my starter")
             run(holdfast, "init", "node", "--dir", package / "secure starter")
             check_secure_starter(holdfast, package / "secure starter")
@@ -96,7 +96,7 @@ def main(holdfast):
         else:
             check_endings_in_processes(holdfast, package)
             run("npm", "run", "--silent", "test:versions", cwd=package, env=environment)
-        library.check(holdfast, "node", ["node", package / "conformance.mjs"], long=not short)
+        library.check(holdfast, "node", ["node", package / "test/conformance.mjs"], long=not short)
 
 
 if __name__ == "__main__":

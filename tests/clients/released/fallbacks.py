@@ -32,7 +32,7 @@ def build(language: str, folder: pathlib.Path) -> list[object]:
     if language == "python":
         return [builds.python(builds.ROOT, folder), "client/python/tests/conformance.py"]
     if language == "node":
-        return ["node", builds.node(builds.ROOT, folder) / "conformance.mjs"]
+        return ["node", builds.node(builds.ROOT, folder) / "test/conformance.mjs"]
     builds.run("bazel", "build", "--config=clang", "//client/examples/cpp:conformance")
     built = builds.run("bazel", "info", "--config=clang", "bazel-bin").strip()
     return [shutil.copy(f"{built}/client/examples/cpp/conformance", folder)]

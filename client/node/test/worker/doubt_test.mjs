@@ -258,7 +258,7 @@ for (const [name, value] of Object.entries({
 })) {
   test(`the interpreter handles a failure beside another branch with ${name}`, async (t) => {
     const { node, hf, queue } = await start(t);
-    const words = [pathOf('../../interpreter.mjs'), node.endpoint, `${queue}.generated`];
+    const words = [pathOf('../interpreter.mjs'), node.endpoint, `${queue}.generated`];
     const env = { ...process.env, [name]: value };
     const child = spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'inherit'] });
     t.after(() => child.kill('SIGKILL'));

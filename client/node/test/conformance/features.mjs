@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Bury, Item, Retry, Snooze, Worker } from 'holdfast';
-import { abilities } from './conformance_abilities.mjs';
+import { abilities } from './abilities.mjs';
 
 export function say(event, facts) {
   process.stdout.write(`${JSON.stringify({ event, ...facts })}\n`);

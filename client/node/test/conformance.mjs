@@ -1,15 +1,15 @@
 // The Node client's part in the conformance suite of tests/clients, which describes it.
 //
-//   node conformance.mjs ROLE ENDPOINTS QUEUE
+//   node test/conformance.mjs ROLE ENDPOINTS QUEUE
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
-import { endings } from './conformance_endings.mjs';
-import { drive, hoard, pair, plain, say, serve } from './conformance_features.mjs';
-import { warn } from './conformance_warnings.mjs';
+import { endings } from './conformance/endings.mjs';
+import { drive, hoard, pair, plain, say, serve } from './conformance/features.mjs';
+import { warn } from './conformance/warnings.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
 const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: 'lost' };

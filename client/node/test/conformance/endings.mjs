@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Bury, Retry, Skip, Snooze, Worker } from 'holdfast';
-import { say } from './conformance_features.mjs';
+import { say } from './features.mjs';
 
 const marks = new AsyncLocalStorage();
 

@@ -1,7 +1,7 @@
 // The role `warn` of tests/clients/CONTRACT.md.
 
 import { Worker } from 'holdfast';
-import { say } from './conformance_features.mjs';
+import { say } from './features.mjs';
 
 async function workOnce(client, { queue, follow_up: next, max_attempts: maxAttempts }) {
   const handler = (job) => {
