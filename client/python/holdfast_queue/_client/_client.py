@@ -57,9 +57,6 @@ from .._model._option_kinds import RateLimit
 from .._model._option_table import QueueInfo, QueueOptions
 from .._model._protocol import METHODS
 from .._model._read_back import codec_for
-from .._model._retry_policy import (
-    RetryPolicy,
-)
 from .._model._specs import EnqueueResult, Item
 from .._model._tasks import Task, to_task
 from .._model._typed_queue import UNDECLARED, D, Form, R, TypedQueue, checked_type, result_type
@@ -81,7 +78,7 @@ from ._batch import Batch
 from ._bulk_tasks import TaskOptions
 from ._groups import GroupInfo
 from ._history import KEEP_S, UNCHANGED
-from ._interfaces import Sender
+from ._interfaces import Sender, StandIn
 from ._pending import PendingJob, add_pending, place_in
 from ._polls import LATE_S, Polls
 from ._push import (
@@ -136,6 +133,10 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     """
 
     codec: Codec
+    _calls: Calls
+    _producer: Sender
+    _watcher: Watcher
+    _pacer: Pacer[Reported]
 
     def __init__(
         self,
@@ -173,9 +174,12 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             raise ValueError("server_name needs TLS; pass tls=True, or tls={'ca': ...}")
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
-        self._warn_of_plain_token()
         notice_fork()
         self._connect()
+        if isinstance(self, StandIn):
+            self._calls, self._producer, self._watcher, self._pacer = self._make_parts()
+        else:
+            self._warn_of_plain_token()
         _clients.add(self)
 
     @classmethod
@@ -212,10 +216,10 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         self._workers: set[Any] = set()  # those that have started and not closed
         self._nodes = Nodes(self.endpoints, self._options, self._follow_leaders)
         self._calls = Calls(self._nodes, self._warnings, self._tell_retry)
-        self._producer: Sender = Producer(self._calls)
+        self._producer = Producer(self._calls)
         self._pending = PendingJobs(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))
-        self._watcher: Watcher = Polls(self._calls, self.timeout, callable(self._options.token))
+        self._watcher = Polls(self._calls, self.timeout, callable(self._options.token))
 
     def _follow_gevent(self) -> None:
         """Replaces locks and threads from before a fork, or from before gevent's patch."""
@@ -224,6 +228,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             self._reconnect()
 
     def _reconnect(self) -> None:
+        if isinstance(self, StandIn):
+            return
         _abandoned.append((self._nodes, self._calls, self._producer))
         self._connect()
 
@@ -489,7 +495,6 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
             group_ordered=group_ordered,
             expected_revision=expected_revision,
             retroactive_ttl=retroactive_ttl,
-            policy_of=self._followed_policy,
         )
 
     def list_queues(self, prefix: str = "") -> Iterator[QueueInfo]:
@@ -515,9 +520,6 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     def resume_queue(self, queue: str) -> None:
         """Ends the queue's pause."""
         self.call("ResumeQueue", queue=text(queue, "queue"))
-
-    def _followed_policy(self, queue: str) -> RetryPolicy:
-        return _queues.followed_policy(self, queue)
 
     # --- Groups.
 

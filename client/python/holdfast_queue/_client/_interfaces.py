@@ -7,6 +7,7 @@ from typing import Any, NoReturn, Protocol
 
 from .._model._codecs import Codec
 from .._model._durations import Duration
+from .._model._retry_policy import RetryPolicy
 from .._model._specs import EnqueueResult
 from .._model._warnings import Warnings
 from .._transport._receipts import Outcome, Submitted
@@ -40,8 +41,19 @@ class Sender(Protocol):
     def close(self) -> None: ...
 
 
-class WorkerHost(abc.ABC):
-    """A client that runs its workers' handlers itself, so the workers never start."""
+class StandIn(abc.ABC):
+    """A client that sends nothing, and runs its workers' handlers itself, so they never start."""
+
+    @abc.abstractmethod
+    def _make_parts(self) -> tuple[Any, Sender, Any, Any]:
+        """Returns replacements for the Calls, the Sender, the Watcher and the Pacer of progress.
+
+        The client asks once. It keeps them after a fork, and after gevent's patch.
+        """
+
+    @abc.abstractmethod
+    def _inherited_policy(self, queue: str) -> RetryPolicy | None:
+        """Returns the default retry policy, or None if the queue has its own."""
 
     @abc.abstractmethod
     def _adopt(self, worker: Any) -> None:

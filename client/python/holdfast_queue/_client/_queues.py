@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import Any
 
 from .._model._checks import UINT64_MAX, flag, known, optional_text, text, whole
 from .._model._durations import Duration, span, time_of
@@ -20,7 +20,7 @@ from .._model._retry_policy import (
 )
 from .._model._states import state_number
 from .._model._unlimited import check_zero
-from ._interfaces import Caller
+from ._interfaces import Caller, StandIn
 
 _PAGE = 1000
 
@@ -58,7 +58,6 @@ def update_queue(
     group_ordered: bool | None,
     expected_revision: int | None,
     retroactive_ttl: bool,
-    policy_of: Callable[[str], RetryPolicy],
 ) -> QueueInfo:
     name = text(name, "name")
     others = ("group_ordered", "expected_revision", "retroactive_ttl")
@@ -73,7 +72,7 @@ def update_queue(
     if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
         # A policy with all parts may come from get_queue, which shows no limit as 0.
         check_zero(client._warnings, name, "The policy's max_attempts", policy.max_attempts)
-        queue["retry_policy"] = policy_to_proto(complete(policy, policy_of(name)))
+        queue["retry_policy"] = policy_to_proto(complete(policy, _followed_policy(client, name)))
     mask = {"paths": list(options)}
     request: dict[str, Any] = {"queue": {"name": name, **queue}, "update_mask": mask}
     if flag(retroactive_ttl, "retroactive_ttl"):
@@ -93,7 +92,9 @@ def _stops_groups(client: Caller, queue: str) -> bool:
         return False
 
 
-def followed_policy(client: Caller, queue: str) -> RetryPolicy:
+def _followed_policy(client: Caller, queue: str) -> RetryPolicy:
+    if isinstance(client, StandIn) and (inherited := client._inherited_policy(queue)) is not None:
+        return inherited
     lookups: dict[str, Any] = {"GetQueue": {"name": queue}, "GetQueueDefaults": {}}
     for method, fields in lookups.items():
         try:

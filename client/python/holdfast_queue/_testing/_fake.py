@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from .._client._client import Client
-from .._client._interfaces import WorkerHost
+from .._client._interfaces import Sender, StandIn
 from .._job._job import Job, from_message
 from .._job._job_info import JobInfo
 from .._job._loop import in_own_task
@@ -24,6 +24,7 @@ from .._model._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_
 from .._model._states import state_number
 from .._model._typed import is_record
 from .._model._workflow_info import BatchInfo
+from .._transport._calls import Calls
 from .._transport._receipts import Submitted
 from .._worker._chain import Chain
 from .._worker._completer import after_refusal, complete_request
@@ -40,7 +41,7 @@ _ATTEMPTS_MAX = 100_000
 
 
 class _Direct:
-    """A Sender that adds each job at once."""
+    """A Sender that adds each job at once, and a Pacer that sends each progress at once."""
 
     def __init__(self, server: FakeServer) -> None:
         self._server = server
@@ -68,6 +69,9 @@ class _Direct:
     def add(self, queue: str, spec: Any, timeout: float) -> Submitted:
         return self.submit(queue, spec, timeout)
 
+    def report(self, job: Job, progress: Reported) -> None:
+        touch_with_progress(cast(Calls, self._server), job, progress)
+
     def flush(self, timeout: float) -> bool:
         return True
 
@@ -75,7 +79,7 @@ class _Direct:
         """There is nothing to close."""
 
 
-class FakeHoldfast(Client, WorkerHost):
+class FakeHoldfast(Client, StandIn):
     """Replaces the Client of the code under test. It starts no thread and no server.
 
     fake = FakeHoldfast()
@@ -92,20 +96,18 @@ class FakeHoldfast(Client, WorkerHost):
     It takes the arguments of a Client. max_body_bytes: as `holdfast serve --max-body-bytes`.
     """
 
+    _watcher: FakeWatcher
+
     def __init__(self, *args: Any, max_body_bytes: int = BODY_BYTES_DEFAULT, **options: Any):
+        self._state = FakeState()
+        self._server = WorkflowFakeServer(self._state)
+        self._in_hand: dict[int, Job] = {}
         super().__init__(*args, **options)
         self._server.body_bytes_max = _checks.whole(max_body_bytes, "max_body_bytes")
 
-    def _connect(self) -> None:
-        if hasattr(self, "_state"):
-            return  # After a fork, the child goes on with its copy.
-        super()._connect()
-        self._state = FakeState()
-        self._server = WorkflowFakeServer(self._state)
-        self._calls: Any = self._server
-        self._producer = _Direct(self._server)
-        self._watcher: FakeWatcher = FakeWatcher(self)
-        self._in_hand: dict[int, Job] = {}
+    def _make_parts(self) -> tuple[FakeServer, Sender, FakeWatcher, _Direct]:
+        direct = _Direct(self._server)
+        return self._server, direct, FakeWatcher(self), direct
 
     @property
     def now(self) -> float:
@@ -169,9 +171,6 @@ class FakeHoldfast(Client, WorkerHost):
         for job in self._in_hand.values():
             if job.id not in self._state.jobs:
                 job.cancelled.set()
-
-    def _report_progress(self, job: Job, progress: Reported) -> None:
-        touch_with_progress(self._calls, job, progress)
 
     def disconnect(self) -> None:
         """Until connect(), every call raises Unavailable, and no lease is renewed."""
@@ -256,16 +255,10 @@ class FakeHoldfast(Client, WorkerHost):
     def _reject_start(self) -> NoReturn:
         raise TypeError("a worker with a FakeHoldfast cannot start: use FakeHoldfast.drain")
 
-    def _warn_of_plain_token(self) -> None:
-        """The fake sends nothing."""
-
-    def _follow_gevent(self) -> None:
-        """The fake has no threads to replace."""
-
-    def _followed_policy(self, queue: str) -> RetryPolicy:
+    def _inherited_policy(self, queue: str) -> RetryPolicy | None:
         stored = self._state.queues.get(queue)
         if stored is not None and stored.options.HasField("retry_policy"):
-            return super()._followed_policy(queue)
+            return None
         default = self._state.default_retry
         return policy_from_proto(default) if default.ListFields() else NEW_CLUSTER_POLICY
 

@@ -13,7 +13,7 @@ from typing import Any, Callable, Literal, TypeVar, overload
 
 from .._client._aio import AsyncClient
 from .._client._client import Client
-from .._client._interfaces import WorkerHost
+from .._client._interfaces import StandIn
 from .._job._job import Job
 from .._job._outcomes import Backoff, Outcome
 from .._job._run import running_task
@@ -210,7 +210,7 @@ class Worker:
         self._client = client.sync if isinstance(client, AsyncClient) else client
         if max_attempts == 0:
             check_zero(self._client._warnings, "", "The worker's max_attempts", max_attempts)
-        if isinstance(self._client, WorkerHost):
+        if isinstance(self._client, StandIn):
             self._client._adopt(self)
         self._engines: Engines | None = None
         self._group_signal = GroupSignal()
@@ -404,7 +404,7 @@ class Worker:
         return self._start(None)
 
     def _start(self, loop: Any) -> Engines:
-        if isinstance(self._client, WorkerHost):
+        if isinstance(self._client, StandIn):
             self._client._reject_start()
         if not self.handlers.queues:
             raise RuntimeError("the worker has no handlers; add one with @worker.job(QUEUE)")
