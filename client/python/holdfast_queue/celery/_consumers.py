@@ -61,6 +61,7 @@ class Consumers:
         self._revoked: deque[str] = deque()
         self._error: HoldfastError | None = None
         self.unsettled: dict[Key, Any] = {}  # with Celery's Request, once a worker has made one
+        self.worker: Any = None  # Celery's Consumer
 
     def add(self, tag: str, consumer: Consumer) -> None:
         self._by_tag = {**self._by_tag, tag: consumer}
@@ -134,6 +135,8 @@ class Consumers:
         self._by_tag = {}
         if (broker := self._broker) is None or not _process.receivers.pop(self._number, None):
             return  # After a fork, the tasks are the parent's.
+        if self.worker is not None:  # Celery 5.2 would drop the last acknowledgements of gevent.
+            self.worker.perform_pending_operations()
         if state.should_stop is None and state.should_terminate is None:
             for key, request in list(self.unsettled.items()):
                 if request is not None and request.time_start:
@@ -176,10 +179,10 @@ class Consumers:
         self._wake()
 
 
-def _on_task_received(request: Any, **_: Any) -> None:
+def _on_task_received(sender: Any, request: Any, **_: Any) -> None:
     consumers, key = getattr(request.message, "consumers", None), request.message.delivery_tag
     if isinstance(consumers, Consumers) and key in consumers.unsettled:
-        consumers.unsettled[key] = request
+        consumers.worker, consumers.unsettled[key] = sender, request
 
 
 signals.task_received.connect(_on_task_received)
