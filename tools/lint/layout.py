@@ -15,8 +15,8 @@ from tools.lint import tree as trees
 _FILES_MAX = {"cli": 10, "client/(node|python)(/.*)?": 40, "tests/sim": 60}
 _PACKAGE = "holdfast_queue"
 # From the bottom. `outbox` and `django` are public modules.
-_ORDER = ("_model", "_transport", "_job", "_client", "_worker", "outbox", "django", "_testing",
-          "_pytest_plugin", "__init__")
+_ORDER = ("_model", "_transport", "_job", "_client", "_worker", "_broker", "celery", "outbox",
+          "django", "_testing", "_pytest_plugin", "__init__")
 
 
 def _imports(package: str, text: str) -> Iterator[tuple[int, str]]:
