@@ -59,6 +59,34 @@ test('pages look as on GitHub, and links may leave docs/', (t) => {
   assert.match(read('dist/site/a/b.proto.html'), /\[not\]\(a\/link\)/);
 });
 
+test('llms.txt follows the index, and links to pages in Markdown', (t) => {
+  const details = '# Edge cases\n\n## Limits\n\n```sh\n## a comment\n```\n\n## Errors\n';
+  const { status, stderr, read } = run(t, {
+    'README.md': '# Home\n\nA queue\nfor <!-- figure -->jobs.\n\nMore.\n',
+    'docs/README.md': `${FILES['docs/README.md'].replace('a guide', 'a long\n  guide')}
+## Details
+
+- [Edge cases](reference/guide.md)
+`,
+    'docs/reference/guide.md': details,
+  });
+  assert.equal(status, 0, stderr);
+  const expected = `# Home
+
+> A queue for jobs.
+
+## Start
+
+- [Guide](docs/guide.md): a long guide
+
+## Optional
+
+- [Edge cases](docs/reference/guide.md): Limits; Errors
+`;
+  assert.equal(read('dist/site/llms.txt'), expected);
+  assert.equal(read('dist/site/docs/reference/guide.md'), details);
+});
+
 for (const [mistake, files, message] of [
   ['a broken link', { 'docs/guide.md': '# Guide\n\n[a](gone.md)\n' }, /gone\.md/],
   ['a broken link to code', { 'docs/guide.md': '# Guide\n\n[a](../gone.py)\n' }, /gone\.py/],

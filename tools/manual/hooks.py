@@ -7,13 +7,14 @@ README.md or from docs/. A source file or a folder gets a page of its own.
 import collections
 import logging
 import os
+import pathlib
 import re
 import textwrap
 from typing import Any
 
 from mkdocs.structure.files import File
 
-from tools.manual import pages
+from tools.manual import llms, pages
 from tools.manual.pages import ROOT
 
 # With --strict, a warning fails the build.
@@ -145,3 +146,7 @@ def on_page_markdown(markdown: str, page: Any, config: Any, files: Any) -> str:
 def on_page_content(html: str, **_: Any) -> str:
     """Keeps the labels of tabs out of the search."""
     return html.replace('<label for="__tabbed', '<label data-search-exclude for="__tabbed')
+
+
+def on_post_build(config: Any) -> None:
+    llms.write(pathlib.Path(config.site_dir))
