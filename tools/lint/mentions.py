@@ -41,6 +41,8 @@ _FOREIGN = {
     "perform_async", "perform_at", "perform_bulk", "perform_in", "super_fetch",
     "CompletedJobRetentionPeriod", "JobCancel", "JobCompleteTx", "JobSnooze", "RecordOutput",
     "UniqueOpts", "ChangeMessageVisibility", "MessageDeduplicationId", "MessageGroupId",
+    # Celery.
+    "CELERY_BROKER_TRANSPORT", "CELERY_BROKER_URL", "max_priority", "revoke_by_stamped_headers",
     # Scripts of etcd-raft.
     "campaign_learner_must_vote", "campaign_now_lease", "commit_index_regression",
     "confchange_disable_validation", "confchange_v1_remove_leader",

@@ -96,7 +96,8 @@ def main():
     for name, rounds in rates.items():
         pairs = list(zip(rates.get(BROKERS[name][1], rounds), rounds, strict=True))
         cells = [f"{statistics.median(one[n] for one in rounds):,.0f} | "
-                 f"{statistics.median(ours[n] / one[n] for ours, one in pairs):.2f}" for n in (0, 1)]
+                 f"{statistics.median(ours[n] / one[n] for ours, one in pairs):.2f}"
+                 for n in (0, 1)]
         print(f"| {name} | {' | '.join(cells)} |")
 
 

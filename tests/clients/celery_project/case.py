@@ -9,8 +9,8 @@ import unittest
 import uuid
 
 import shop
-
 from holdfast_queue import Client
+
 from tests.harness.no_warnings import STRICT, check_no_warnings
 from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until

@@ -26,6 +26,7 @@ LEASE_S = 2
 RECOVERY_S = 15
 RATE = 30  # tasks a second, so that they span many faults
 POOLS = ("prefork", "prefork", "threads")
+FAULTS = ("killed leader", "killed worker", "frozen leader", "stopped worker")
 
 
 def produce(shop, count, rng, rate):
@@ -70,7 +71,7 @@ def calm(shop, count, rng):
 def disturb(shop, cluster, workers, rng, done):
     """Returns each fault with its time. A node's fault outlasts the time for the recovery."""
     faults = []
-    for kind in itertools.cycle(("killed leader", "killed worker", "frozen leader", "stopped worker")):
+    for kind in itertools.cycle(FAULTS):
         if done.wait(2):
             return faults
         if kind.endswith("worker"):

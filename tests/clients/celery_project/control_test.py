@@ -7,8 +7,8 @@ from unittest import mock
 from case import Case, result_of
 from celery import group
 from celery.exceptions import TaskRevokedError
-
 from holdfast_queue._broker import _revocations
+
 from tests.harness.wait import PATIENCE_S, wait_until
 
 
@@ -115,7 +115,8 @@ class OtherParts(Case):
 
     def test_beat_alone_and_inside_a_worker(self):
         for is_inside in (False, True):
-            shop = self.shop(beat_schedule={"a": {"task": "run", "schedule": 0.3, "args": ["tick"]}})
+            entry = {"task": "run", "schedule": 0.3, "args": ["tick"]}
+            shop = self.shop(beat_schedule={"a": entry})
             schedule = ("-s", shop.folder / "schedule")
             shop.worker(*(("-B", *schedule) if is_inside else ()))
             if not is_inside:

@@ -6,14 +6,14 @@ import random
 import re
 import unittest
 
-from case import Case, Shop, result_of
-from kombu import Connection
-from kombu.exceptions import OperationalError
-
 import holdfast_queue.celery  # noqa: F401
+from case import Case, Shop, result_of
 from holdfast_queue._broker._broker import Binding
 from holdfast_queue._broker._settings import Settings
 from holdfast_queue.celery import _envelope, _routes
+from kombu import Connection
+from kombu.exceptions import OperationalError
+
 from tests.harness import ports
 from tests.harness.node import Node, create_certificates
 from tests.harness.process import temporary_folder
@@ -84,7 +84,8 @@ class Urls(unittest.TestCase):
 class Formats(unittest.TestCase):
     def test_queue_names_are_legal_and_distinct(self):
         rng = random.Random(2)
-        names = {"".join(rng.choices("a-$@: é24", k=rng.choice([1, 2, 3, 90]))) for _ in range(5000)}
+        names = {"".join(rng.choices("a-$@: é24", k=rng.choice([1, 2, 3, 90])))
+                 for _ in range(5000)}
         legal = {Settings().queue(name) for name in names}
         self.assertEqual(len(legal), len(names))
         for name in legal:
@@ -111,7 +112,8 @@ class Formats(unittest.TestCase):
             self.assertEqual((message.headers, message.properties), (headers, {"p": 1}))
             for _ in range(2000):
                 at = rng.randrange(len(data))
-                damaged = data[:at] + rng.choice([b"", b'"', b"[", b"1"]) + data[at + rng.randrange(9):]
+                inserted = rng.choice([b"", b'"', b"[", b"1"])
+                damaged = data[:at] + inserted + data[at + rng.randrange(9):]
                 try:
                     self.assertIsInstance(_envelope.decode(damaged, None, 1).headers, dict)
                 except ValueError as error:

@@ -94,6 +94,7 @@ if "SHOP_SETTINGS" in os.environ:
     app = create(json.loads(os.environ["SHOP_SETTINGS"]))
     if os.environ.get("SHOP_BINDINGS"):
         app.conf.task_queues = [
-            Queue("celery"), Queue("news", FEEDS, "feed.*.news"), Queue("all feeds", FEEDS, "feed.#"),
-            Queue("left", COPIES), Queue("right", COPIES), Broadcast("everyone")]
+            Queue("celery"), Queue("news", FEEDS, "feed.*.news"),
+            Queue("all feeds", FEEDS, "feed.#"), Queue("left", COPIES), Queue("right", COPIES),
+            Broadcast("everyone")]
     app.set_default()

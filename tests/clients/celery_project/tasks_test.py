@@ -52,7 +52,7 @@ class Tasks(Case):
         self.assertGreaterEqual(ran["time"], due)
 
     def test_countdown_waits_in_the_cluster_however_long_it_is(self):
-        now = datetime.datetime.now(datetime.timezone.utc)
+        now = datetime.datetime.now(datetime.UTC)
         for days, wakes_after in ((1, 1), (20_000, 14)):
             task = self.it["run"].apply_async(["late"], eta=now + datetime.timedelta(days=days))
             (job,) = [one for one in self.it.jobs("delayed") if one.attributes["id"] == task.id]
@@ -96,7 +96,8 @@ class Tasks(Case):
                          {"reject", "not.deployed.yet", None})
 
     def test_list_of_jobs_shows_name_id_and_arguments_of_a_pickle(self):
-        task = self.it["run"].apply_async(["Zoë"], {"seconds": 2}, queue="idle", serializer="pickle")
+        task = self.it["run"].apply_async(["Zoë"], {"seconds": 2}, queue="idle",
+                                          serializer="pickle")
         listed = run(os.environ["HOLDFAST_BINARY"], "jobs", "list", self.it.queue("idle"),
                      "--bodies", "--match", f"attribute.id={task.id}",
                      "--endpoint", os.environ["SHOP_NODE"]).stdout

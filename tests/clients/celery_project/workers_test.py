@@ -7,8 +7,8 @@ import sys
 import urllib.request
 
 from case import Case, result_of
-
 from holdfast_queue import RetryPolicy
+
 from tests.harness import ports
 from tests.harness.process import Process
 from tests.harness.wait import wait_until
@@ -20,7 +20,7 @@ QUICK_RETRIES = RetryPolicy(max_attempts=3, backoff_min=0.05, backoff_max=0.05)
 def helper_of(worker):
     children = pathlib.Path(f"/proc/{worker.pid}/task").glob("*/children")
     (helper,) = [int(pid) for path in children for pid in path.read_text().split()
-                 if b"_helper" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()]
+                 if b"_serving" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()]
     return helper
 
 

@@ -26,7 +26,7 @@ import signal, sys
 for name in ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"):
     signal.signal(getattr(signal, name), signal.SIG_IGN)
 sys.path[:] = sys.argv[2:]
-from holdfast_queue._broker._helper import main
+from holdfast_queue._broker._serving import main
 main(int(sys.argv[1]))
 """
 _GONE = "the process that connects this worker to Holdfast has ended"
