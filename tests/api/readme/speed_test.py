@@ -4,8 +4,6 @@ import pathlib
 import re
 import unittest
 
-_TABLES = ("library", "workflows")  # by their first column
-
 
 def read(path: str) -> str:
     return re.sub("<!--.*?-->", "", pathlib.Path(path).read_text(encoding="utf-8"))
@@ -30,24 +28,26 @@ def ratios(text: str, first_column: str) -> dict[tuple[str, str], dict[str, str]
 class SpeedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.readme = section("README.md", "Speed")
-        self.manual = section("docs/performance.md", "Beside other libraries")
+        self.cluster = section("docs/performance.md", "Three nodes under sustained load")
+        self.libraries = ratios(section("docs/performance.md", "Beside other libraries"), "library")
 
-    def test_each_measured_pair_is_shown_with_its_own_figures(self) -> None:
-        for table in _TABLES:
-            shown, measured = ratios(self.readme, table), ratios(self.manual, table)
-            self.assertEqual(shown.keys(), measured.keys())
-            for pair, cells in shown.items():
-                self.assertEqual(cells, {load: measured[pair][load] for load in cells}, pair)
+    def test_the_first_table_is_the_whole_comparison_of_three_nodes(self) -> None:
+        shown, measured = (next(part for part in text.split("\n\n") if part.startswith("|"))
+                           for text in (self.readme, self.cluster))
+        self.assertEqual(shown, measured)
 
-    def test_the_closest_result_of_each_pair_is_shown(self) -> None:
-        for table in _TABLES:
-            shown = ratios(self.readme, table)
-            for pair, cells in ratios(self.manual, table).items():
-                self.assertEqual(min(map(float, shown[pair].values())),
-                                 min(map(float, cells.values())), pair)
+    def test_the_caveats_are_those_of_the_measurement(self) -> None:
+        for fact in (r"Holdfast \d[\d.]+\d", r"\d+ cores \(.*?\)", r"\d+ s at full speed",
+                     r"jobs of \d+ KiB", r"reached [\d,]+ jobs/s"):
+            [shown] = re.findall(fact, " ".join(self.readme.split()))
+            self.assertIn(shown, " ".join(self.cluster.split()))
+
+    def test_each_measured_library_is_named(self) -> None:
+        for _, peer in self.libraries:
+            self.assertIn(peer, self.readme)
 
     def test_the_least_lead_with_many_jobs_is_the_measured_one(self) -> None:
-        least = min(float(cell) for cells in ratios(self.manual, "library").values()
+        least = min(float(cell) for cells in self.libraries.values()
                     for load, cell in cells.items() if "64" in load)
         [shown] = re.findall(r"at least ([\d.]+) times", self.readme)
         # The tables round to the nearest figure, but "at least" rounds down.

@@ -113,7 +113,6 @@ def _neighbours(run: Run) -> Measure:
         "--serial", "--scale", 0.1 if run.is_smoke else 1, "--parent", run.cache), run.origin())
 
 
-# The README's figures come first.
 PARTS: dict[str, Callable[[Run], Measure]] = {
     "libraries": functools.partial(_libraries, tables.JOBS, tables.libraries),
     "workflows": functools.partial(_libraries, tables.FLOWS, tables.workflows),

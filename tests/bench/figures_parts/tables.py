@@ -68,24 +68,6 @@ def _ranges(results: report.Results, loads: Sequence[str], *setups: str) -> list
             for ratios in (_ratios(results, load, *setups) for load in loads)]
 
 
-def _with_closest(results: report.Results, loads: Sequence[str], *always: str) -> list[str]:
-    """Adds the load in which Holdfast does worst against each peer."""
-    wanted = set(always)
-    for pair in report.pairs():
-        if ratios := [(ratio, load) for load in loads
-                      if (ratio := report.ratio(results, *pair, load))]:
-            wanted.add(min(ratios)[1])
-    return [load for load in loads if load in wanted]
-
-
-def _unsynced_redis(results: report.Results) -> str:
-    winners = list(dict.fromkeys(
-        peer.title for ours, peer in report.pairs("plain", "1s")
-        if (ratio := report.ratio(results, ours, peer, "lone")) and ratio < 1))
-    names = " and ".join(", ".join(winners).rsplit(", ", 1))
-    return f"wins lone calls with {names}" if winners else "does not win lone calls either"
-
-
 def libraries(results: report.Results, origin: Origin) -> Blocks:
     _require_all(results, JOBS, origin.rounds)
     loads, main = report.JOB_COLUMNS, ("lone", *_MANY, "drain1")
@@ -97,10 +79,6 @@ def libraries(results: report.Results, origin: Origin) -> Blocks:
              "process start, ms": ("start", "p50_ms"), "busy worker, MiB": ("drain64", "mib")}
     return {
         (README, "least lead"): shown(math.floor(10 * least) / 10, 2),  # It says "at least".
-        (README, "unsynced Redis"): _unsynced_redis(results),
-        (README, "libraries"): _paragraphs(
-            report.leads(results, "library", _with_closest(results, loads, *main)),
-            origin.caption()),
         (MANUAL, "libraries"): _paragraphs(
             report.leads(results, "library", loads), setups, origin.caption()),
         (RATES, "libraries"): _paragraphs(
@@ -113,8 +91,6 @@ def workflows(results: report.Results, origin: Origin) -> Blocks:
     _require_all(results, FLOWS, origin.rounds)
     loads = list(plan.FLOW_LOADS)
     return {
-        (README, "workflows"): report.leads(
-            results, "workflows", _with_closest(results, loads, "steps", "steps1", "fan")),
         (MANUAL, "workflows"): _paragraphs(
             report.leads(results, "workflows", loads),
             report.leads(results, "three nodes with TLS", loads, "secure"), origin.caption()),

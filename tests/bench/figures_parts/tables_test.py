@@ -45,23 +45,19 @@ class TablesTest(unittest.TestCase):
             if path in (MANUAL, RATES):
                 self.assertIn(ORIGIN.machine, text)
 
-    def test_the_readme_gains_the_column_of_a_loss(self) -> None:
+    def test_the_manual_shows_a_loss(self) -> None:
         results = four_times_as_fast(tables.FLOWS)
-        self.assertNotIn("1,000 steps", tables.workflows(results, ORIGIN)[README, "workflows"])
         results["flows/dbos/plain"]["long"] = [{"rate": 800}] * 3
-        self.assertRegex(tables.workflows(results, ORIGIN)[README, "workflows"],
+        self.assertRegex(tables.workflows(results, ORIGIN)[MANUAL, "workflows"],
                          r"1,000 steps .*\n.*\n.* DBOS .* 0\.50 ")
 
     def test_sentences_and_ranges_follow_the_results(self) -> None:
         results = four_times_as_fast(tables.JOBS)
-        self.assertIn("does not win", tables.libraries(results, ORIGIN)[README, "unsynced Redis"])
         for peer in ("node/bullmq", "python/dramatiq", "go/asynq"):
             results[f"{peer}/1s"]["lone"] = [{"rate": 800}] * 3
         results["go/river/plain"]["drain64"] = [{"rate": 238}] * 3
         results["go/holdfast/secure"]["lone"] = [{"rate": 30}] * 3
         blocks = tables.libraries(results, ORIGIN)
-        self.assertEqual(blocks[README, "unsynced Redis"],
-                         "wins lone calls with BullMQ, Dramatiq and asynq")
         self.assertEqual(blocks[README, "least lead"], "1.6")
         self.assertIn("once a second | 0.50 to 4.0 |", blocks[MANUAL, "libraries"])
         self.assertIn("with TLS | 0.30 to 4.0 |", blocks[MANUAL, "libraries"])

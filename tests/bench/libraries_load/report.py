@@ -1,4 +1,4 @@
-"""The figures as Markdown tables, in the form that the README and the manual use."""
+"""The figures as Markdown tables, in the form that the manual uses."""
 
 import dataclasses
 import statistics
