@@ -58,6 +58,7 @@ def remains(shop):
     """Every job and record of the application, as its queue, state and body."""
     return [(queue.name.removeprefix(f"{shop.namespace}."), state, job.body)
             for queue in shop.hf.list_queues(shop.namespace)
+            if queue.name != shop.queue("celery.bindings")  # They belong to the queues.
             for state in ("ready", "delayed", "reserved", "buried", "finished")
             for job in shop.hf.list_jobs(queue.name, state)]
 

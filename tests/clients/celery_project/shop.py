@@ -1,5 +1,6 @@
 """The application under test. Each run of a task adds a line to the file that SHOP_RUNS names."""
 
+import ctypes
 import json
 import os
 import signal
@@ -12,6 +13,7 @@ from kombu.common import Broadcast
 
 FEEDS = Exchange("feeds", "topic")
 COPIES = Exchange("copies", "fanout")
+ORDERS = Exchange("orders")
 
 
 def note(name, **facts):
@@ -60,6 +62,11 @@ def create(settings):
         while not os.path.exists(os.environ["SHOP_RUNS"] + ".go"):
             time.sleep(0.02)
 
+    @app.task(name="block", shared=False)
+    def block(name, seconds):
+        note(name)
+        ctypes.PyDLL(None).sleep(seconds)  # No other thread runs.
+
     @app.task(name="kill", shared=False)
     def kill(name, victim):
         note(name)
@@ -96,5 +103,6 @@ if "SHOP_SETTINGS" in os.environ:
         app.conf.task_queues = [
             Queue("celery"), Queue("news", FEEDS, "feed.*.news"),
             Queue("all feeds", FEEDS, "feed.#"), Queue("left", COPIES), Queue("right", COPIES),
-            Broadcast("everyone")]
+            Broadcast("everyone"), Queue("orders", ORDERS, "orders"),
+            Queue("audit", ORDERS, "orders")]
     app.set_default()

@@ -9,7 +9,9 @@ import uuid
 from case import Case, Shop, result_of
 from celery import chain, chord, group
 from celery.exceptions import TaskRevokedError
+from kombu import Queue
 from kombu.exceptions import OperationalError
+from shop import COPIES
 
 from tests.harness.process import run
 from tests.harness.wait import wait_until
@@ -75,7 +77,7 @@ class Tasks(Case):
     def test_routes_use_the_bindings_that_only_the_worker_knows(self):
         routes = {("feeds", "feed.eu.news"): 2, ("feeds", "feed.eu.sport.live"): 1,
                   ("feeds", "feed"): 1, ("copies", "any"): 2, ("everyone", "any"): 1,
-                  ("C.dq2", "w1@shop"): 1}
+                  ("C.dq2", "w1@shop"): 1, ("orders", "orders"): 2}
         for exchange, key in routes:
             self.it["run"].apply_async([f"{exchange} {key}"], exchange=exchange, routing_key=key)
 
@@ -135,6 +137,16 @@ class Order(Case):
                 shop["run"].apply_async([str(priority).lower()], priority=priority)
             order = [json.loads(job.body)["args"].strip("[']") for job in shop.jobs("ready")]
             self.assertEqual(" ".join(order), expected)
+
+    def test_task_for_two_queues_is_not_repeated_when_the_second_is_full(self):
+        shop = self.shop()
+        shop.app.conf.task_queues = [Queue(name, COPIES) for name in ("celery", "full")]
+        shop.hf.update_queue(shop.queue("full"), max_jobs=1)
+        shop.hf.enqueue(shop.queue("full"), 1)
+        with self.assertRaisesRegex(OperationalError, r"added to \['celery'\], but then"):
+            shop["run"].apply_async(["once"], declare=shop.app.conf.task_queues, exchange="copies",
+                                    routing_key="any")
+        self.assertEqual(len(shop.jobs("ready")), 1)
 
     def test_purge_takes_waiting_tasks_and_countdowns(self):
         shop = self.shop()

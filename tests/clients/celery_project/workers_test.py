@@ -46,6 +46,17 @@ class Pools(Case):
                 self.assertTrue(shop.app.control.ping(timeout=30, limit=1))
                 self.stop(worker)
 
+    def test_leases_last_while_large_tasks_arrive_at_a_blocked_interpreter(self):
+        shop = self.shop("lease=2")
+        worker = shop.worker("-P", "solo", "--prefetch-multiplier", "8")
+        shop["block"].delay("block", 6)
+        wait_until(shop.runs)
+        for _ in range(3):
+            shop["echo"].delay("x" * 900_000)
+        shop.wait_until_empty()
+        self.assertEqual(shop.names(), ["block"])
+        self.stop(worker)
+
     def test_new_children_publish_and_use_grpc(self):
         shop = self.shop()
         worker = shop.worker("--max-tasks-per-child", "1", "-E")
@@ -115,6 +126,26 @@ class Stops(Case):
         shop.worker()
         shop.wait_until_empty()
         self.assertEqual(shop.names(), ["held", "held"])
+
+    def test_worker_that_was_cut_off_does_not_start_the_tasks_that_it_has_lost(self):
+        for pool in ("prefork", "solo"):
+            with self.subTest(pool):
+                shop = self.shop("lease=2")
+                for number in range(4):
+                    shop["hold"].delay(number)
+                worker = shop.worker("-P", pool, "-c", "1", wait=False)
+                wait_until(lambda shop=shop: shop.runs() and len(shop.jobs("reserved")) == 4)
+                helper = helper_of(worker)
+                os.kill(helper, signal.SIGSTOP)
+                wait_until(lambda shop=shop: not shop.jobs("reserved"))
+                shop.app.control.purge()  # as if other workers had run them
+                os.kill(helper, signal.SIGCONT)
+                worker.wait_until(lambda w=worker: w.log.read_text().count("may run it too") == 4)
+                if pool == "prefork":
+                    worker.wait_until(lambda w=worker: w.log.read_text().count("Connected to") == 2)
+                shop.let_go()
+                self.assertEqual(result_of(shop["echo"].delay(1)), 1)
+                self.assertEqual((shop.names(), helper_of(worker)), ([0], helper))
 
     def test_worker_replaces_a_killed_helper(self):
         shop = self.shop()

@@ -32,6 +32,7 @@ log = logging.getLogger("holdfast_queue")
 _UNSETTLED_MAX = 1000  # More cost credits, so that a slow cluster is not swamped.
 _EARLY_S = 60.0  # Celery holds a task that is less early, as happens when clocks differ.
 _RETRY_S = 0.5
+_WARN_S = 60.0
 _CLOSE_S = 15.0
 _BACKOFF = Backoff(chosen=False)
 
@@ -47,10 +48,14 @@ class Task(NamedTuple):
 
 
 class News(NamedTuple):
-    """revoked: ids that the worker must know before it gets the tasks. error: no more follow."""
+    """revoked: ids that the worker must know before it gets the tasks.
+
+    lost: tasks that other workers can get now. error: nothing more follows.
+    """
 
     tasks: tuple[Task, ...] = ()
     revoked: tuple[str, ...] = ()
+    lost: tuple[Key, ...] = ()
     error: HoldfastError | None = None
 
 
@@ -165,6 +170,7 @@ class Intake:
 
     def _insist(self, function: Callable[[], T]) -> T | None:
         """Repeats a call through an outage. None: the intake has ended."""
+        warn_at = 0.0
         while not self._closed.is_set():
             try:
                 return function()
@@ -172,6 +178,9 @@ class Intake:
                 if not error.retryable:
                     self._closed.set()
                     self.fail(error)
+                elif time.monotonic() >= warn_at:
+                    warn_at = time.monotonic() + _WARN_S
+                    log.warning("tasks wait until their revocations can be read: %s", error)
             self._closed.wait(_RETRY_S)
         return None
 
@@ -192,6 +201,8 @@ class Intake:
             self.settle(task.key, "buried", f"its {message.failures} attempts did not end")
         elif (is_revoked := self._insist(lambda: self._revocations.cover(message))) is None:
             return
+        elif (job := self._held.get(task.key)) is None or not self._leases.holds(job):
+            self.settle(task.key, "returned")
         elif is_revoked:
             self._on_news(News((task,), (message.attributes["id"],)))
         elif (left := _eta_of(message) - time.time()) > _EARLY_S:
@@ -201,6 +212,7 @@ class Intake:
 
     def _on_lost(self, job: Job) -> None:
         task = job.attributes.get("id", job.id)
+        self._on_news(News(lost=(job.key,)))
         log.warning("the lease of task %s has ended, so another worker may run it too", task)
 
     def _on_settled(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:

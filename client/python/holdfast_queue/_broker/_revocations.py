@@ -22,7 +22,7 @@ log = logging.getLogger("holdfast_queue")
 _KEEP_S = 30 * 86400.0
 # A worker looks at a longer countdown this often, so its revocation cannot expire unnoticed.
 CHECK_S = 14 * 86400.0
-# Celery's defaults: it forgets an id after three hours, and then runs a new task with that id.
+# Celery's defaults: a worker may forget an id after three hours, and keeps at most 50,000.
 _EFFECT_S = 3 * 3600.0
 _RECENT_MAX = 50_000
 _SWEEP_WAIT_S = 20.0

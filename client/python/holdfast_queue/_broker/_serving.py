@@ -6,10 +6,10 @@ The helper also renews leases while a task keeps the worker's interpreter busy.
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import logging
 import os
+import queue
 import socket
 import threading
 from collections import deque
@@ -29,6 +29,7 @@ _BATCH_MAX = 500
 _BATCH_BYTES = 256 << 10
 _EVENT_PAUSE_S = 0.1  # so that a busy worker's events share few writes
 _FLUSH_S = 2.0
+_LOG_LINES_MAX = 10_000
 
 
 class _BackgroundBroker(Broker):
@@ -79,48 +80,64 @@ def _first_batch(entries: deque[Entry]) -> list[Entry]:
     return batch
 
 
-class _LogForwarder(logging.Handler):
+class _Outbox(logging.Handler):
+    """Sends from its own thread, because leases must be renewed while the worker reads nothing.
+
+    The prefetch limits the tasks in it, and the worker's threads limit the responses.
+    """
+
     def __init__(self, pipe: Pipe) -> None:
         super().__init__()
         self._pipe = pipe
+        self._waiting: queue.SimpleQueue[tuple[Any, ...]] = queue.SimpleQueue()
+        threading.Thread(target=self._send_all, daemon=True).start()
+
+    def send(self, *message: Any) -> None:
+        self._waiting.put(message)
 
     def emit(self, record: logging.LogRecord) -> None:
-        _send(self._pipe, LOG, record.levelno, self.format(record))
+        if self._waiting.qsize() < _LOG_LINES_MAX:
+            self.send(LOG, record.levelno, self.format(record))
+
+    def _send_all(self) -> None:
+        try:
+            while True:
+                self._pipe.send(*self._waiting.get())
+        except OSError:
+            pass  # The worker has ended, which main() is about to see.
+        finally:
+            self._pipe.socket.shutdown(socket.SHUT_WR)  # No call may wait forever.
 
 
-def _send(pipe: Pipe, *message: Any) -> None:
-    with contextlib.suppress(OSError):  # The worker has ended, which main() is about to see.
-        pipe.send(*message)
-
-
-def _respond(pipe: Pipe, number: int, method: Any, arguments: Any) -> None:
+def _respond(outbox: _Outbox, number: int, method: Any, arguments: Any) -> None:
     try:
-        _send(pipe, number, method(*arguments), None)
+        outbox.send(number, method(*arguments), None)
     except (HoldfastError, ValueError) as error:
-        _send(pipe, number, None, error)
+        outbox.send(number, None, error)
     except Exception as error:  # The caller must not wait forever.
         log.exception("the helper's call has failed")
-        _send(pipe, number, None, HoldfastError(repr(error), reason="INTERNAL_ERROR"))
+        outbox.send(number, None, HoldfastError(repr(error), reason="INTERNAL_ERROR"))
 
 
 def main(descriptor: int) -> None:
     """The first message is a call whose only argument is the Settings."""
     pipe, threads = Pipe(socket.socket(fileno=descriptor)), Threads()
-    log.addHandler(_LogForwarder(pipe))
+    outbox = _Outbox(pipe)
+    log.addHandler(outbox)
     log.setLevel(logging.INFO)
     brokers: list[Broker] = []
 
     def start(settings: Any) -> None:
-        brokers.append(_BackgroundBroker(settings, functools.partial(_send, pipe, NEWS)))
+        brokers.append(_BackgroundBroker(settings, functools.partial(outbox.send, NEWS)))
 
     for number, name, arguments in pipe.receive():
         if not brokers:
-            _respond(pipe, number, start, arguments)
+            _respond(outbox, number, start, arguments)
         elif name in ONE_WAY:
             getattr(brokers[0], name)(*arguments)
         else:  # The worker's threads limit the number of these.
             method = getattr(brokers[0], name)
-            threads.start(functools.partial(_respond, pipe, number, method, arguments))
+            threads.start(functools.partial(_respond, outbox, number, method, arguments))
     for broker in brokers:
         broker.close()
     os._exit(0)  # Other threads still wait for the cluster.

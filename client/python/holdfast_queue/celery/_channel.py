@@ -96,9 +96,10 @@ class Channel(base.StdChannel):
     def queue_purge(self, queue: str, **_: Any) -> int:
         return broker_for(self._settings).purge(self._settings.queue(queue))
 
-    def queue_delete(self, queue: str, if_empty: bool = False, **_: Any) -> int:
+    def queue_delete(self, queue: str, **options: Any) -> int:
         """Keeps the queue's options and buried tasks. Holdfast removes an unused queue itself."""
-        if mailboxes.pop((self._settings, queue), None) or if_empty:
+        is_conditional = options.get("if_empty") or options.get("if_unused")
+        if mailboxes.pop((self._settings, queue), None) or is_conditional:
             return 0
         for binding in self._routes.bindings.get(queue, ()):
             self.queue_unbind(queue, binding.exchange, binding.key)

@@ -59,6 +59,8 @@ class Consumers:
         self._by_queue: dict[str, Consumer] = {}  # without the listeners
         self._inbox: deque[Task] = deque()
         self._revoked: deque[str] = deque()
+        self._lost: set[Key] = set()
+        self._is_closed = False
         self._error: HoldfastError | None = None
         self.unsettled: dict[Key, Any] = {}  # with Celery's Request, once a worker has made one
         self.worker: Any = None  # Celery's Consumer
@@ -105,6 +107,8 @@ class Consumers:
         """Calls one task's consumer. False: nothing waits."""
         if (error := self._error) is not None:
             raise (ConnectionError if error.retryable else ChannelError)(str(error))
+        if self._lost:
+            self._forget_lost_tasks()
         if not self._inbox:
             return False
         task = self._inbox.popleft()
@@ -132,7 +136,8 @@ class Consumers:
 
     def close(self) -> None:
         """A task that has started pays for the worker's end, unless someone has stopped it."""
-        self._by_tag = {}
+        self._by_tag, self._is_closed = {}, True
+        self._inbox.clear()
         if (broker := self._broker) is None or not _process.receivers.pop(self._number, None):
             return  # After a fork, the tasks are the parent's.
         if self.worker is not None:  # Celery 5.2 would drop the last acknowledgements of gevent.
@@ -143,6 +148,18 @@ class Consumers:
                     self.settle(key, "failed", "its worker has ended with an error")
         self.unsettled.clear()
         broker.close_intake(self._number)
+
+    def _forget_lost_tasks(self) -> None:
+        """Celery drops its prefetched tasks only with the connection, which ends all leases."""
+        lost = self._lost.copy()
+        for task in [task for task in self._inbox.copy() if task.key in lost]:
+            self._inbox.remove(task)
+            self._intake().settle(self._number, task.key, "returned", "")
+        unsettled = self.unsettled.copy()
+        self._lost -= lost - unsettled.keys()
+        has_prefetched = any(one is not None and not one.time_start for one in unsettled.values())
+        if has_prefetched and lost >= unsettled.keys():
+            raise ConnectionError("the leases of all of this worker's tasks have ended")
 
     def _open(self, task: Task, no_ack: bool) -> Message | None:
         self.unsettled[task.key] = None
@@ -160,7 +177,7 @@ class Consumers:
 
     def _subscribe(self) -> None:
         self._by_queue = {one.queue: one for one in self._by_tag.values() if one.listener is None}
-        if self._by_queue or self._broker is not None:
+        if not self._is_closed and (self._by_queue or self._broker is not None):
             self._intake().subscribe(self._number, sorted(self._by_queue), self._prefetch)
 
     def _intake(self) -> Broker:
@@ -175,6 +192,7 @@ class Consumers:
     def _on_news(self, news: News) -> None:
         self._revoked.extend(news.revoked)
         self._inbox.extend(news.tasks)
+        self._lost.update(news.lost)
         self._error = self._error or news.error
         self._wake()
 

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
 from typing import Any
 
 from celery.utils.time import maybe_iso8601, maybe_make_aware
+from kombu.exceptions import OperationalError
 from kombu.serialization import loads
 from kombu.utils.functional import maybe_list
 
 from .._broker._logs import Entry
+from .._model._errors import HoldfastError
 from ._envelope import encode
 from ._process import broker_for
 from ._routes import is_control, is_reply, is_result_queue, routes_for
@@ -36,13 +40,28 @@ def publish(configuration: Configuration, message: dict[str, Any], exchange: str
     elif not is_task and not exchange and is_result_queue(key):
         broker.append(routes.result_log(key), [Entry(body, key)])
     else:
-        for queue in routes.queues_for(exchange, key) if exchange else [key]:
-            if not queue:
-                broker.append(routes.log_of(exchange), [Entry(body)])
-                continue
-            priority = _priority(message["properties"].get("priority"), configuration.zero_first)
-            eta = _timestamp(headers.get("eta"))
-            broker.enqueue(settings.queue(queue), body, _attributes(headers), priority, eta)
+        priority = _priority(message["properties"].get("priority"), configuration.zero_first)
+        job = (body, _attributes(headers), priority, _timestamp(headers.get("eta")))
+        queues = sorted(routes.queues_for(exchange, key)) if exchange else [key]
+        for number, queue in enumerate(queues):
+            with _without_repeats(reached=queues[:number]):
+                if queue:
+                    broker.enqueue(settings.queue(queue), *job)
+                else:
+                    broker.append(routes.log_of(exchange), [Entry(body)])
+
+
+@contextlib.contextmanager
+def _without_repeats(reached: list[str]) -> Iterator[None]:
+    """kombu sends a message again after some errors, and that must not double a task."""
+    try:
+        yield
+    except ConnectionError as error:
+        raise OperationalError(f"the task may have been added, but {error}") from error
+    except HoldfastError as error:
+        if reached:
+            raise OperationalError(f"the task was added to {reached}, but then: {error}") from error
+        raise
 
 
 def _revoked_by(command: dict[str, Any]) -> list[str]:

@@ -19,6 +19,7 @@ _EVENT_KEEP_S = 60.0
 _RESULT_KEEP_S = 86400.0  # as Celery's result_expires
 _RESULT_LOGS = 16  # A client reads past the results of the others in its log.
 _STORED_S = 5.0  # for how long the cluster's bindings are kept in mind
+_WORKER_DIRECT = "C.dq2"
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
@@ -56,7 +57,7 @@ def _matches_topic(pattern: list[str], words: list[str]) -> bool:
 
 def _implied(exchange: str, key: str) -> str | None:
     """The queue that Celery binds in this way by itself: any plain one, or for worker_direct."""
-    if exchange == "C.dq2":
+    if exchange == _WORKER_DIRECT:
         return f"{key}.dq2"
     return key if exchange == key else None
 
@@ -82,9 +83,9 @@ class Routes:
         return Log(self._settings.queue(f"celery.results.{number}"), _RESULT_KEEP_S)
 
     def publish(self, bindings: Iterable[Binding]) -> None:
-        """Stores a consumer's bindings for the producers. Most queues have only an implied one."""
+        """Stores a consumer's bindings for the producers, except the one for worker_direct."""
         for binding in bindings:
-            if binding.kind != "direct" or binding.queue != _implied(binding.exchange, binding.key):
+            if binding.exchange != _WORKER_DIRECT:
                 broker_for(self._settings).bind(binding)
 
     def queues_for(self, exchange: str, key: str) -> set[str]:
