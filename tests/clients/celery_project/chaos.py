@@ -10,8 +10,10 @@ import argparse
 import collections
 import concurrent.futures
 import itertools
+import os
 import random
 import signal
+import sys
 import threading
 import time
 
@@ -92,8 +94,8 @@ def disturb(shop, cluster, workers, rng, done):
 
 
 def stormy(shop, cluster, count, rng):
-    """A task notes its worker, so that each worker's own pause shows."""
-    workers = [shop.worker("-P", pool, "-c", "4", SHOP_WORKER=str(number))
+    """With one slot each, all workers are needed, so each worker's own pause shows."""
+    workers = [shop.worker("-P", pool, "-c", "1", SHOP_WORKER=str(number))
                for number, pool in enumerate(POOLS)]
     done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -133,3 +135,5 @@ def main():
 
 if __name__ == "__main__":
     main()
+    sys.stdout.flush()
+    os._exit(0)  # The finalizers of Celery's results would look for Redis, and print tracebacks.

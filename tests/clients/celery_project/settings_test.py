@@ -40,6 +40,7 @@ class Urls(unittest.TestCase):
             (" holdfast://a:7400, b:7401//\n", {}, plain),
             ("holdfast://a;holdfast://b:7401;", {}, plain),
             (["holdfast://a/", "holdfast://b:7401/"], {}, plain),
+            ("holdfast://a,b:7401/0", {}, plain),
             ("holdfast://[::1]:7400", {}, Settings(("[::1]:7400",))),
             ("holdfast://", {}, Settings()),
             (f"holdfasts://:{TOKEN}@a,b:7401/shop", {}, secret),
@@ -60,6 +61,9 @@ class Urls(unittest.TestCase):
         self.assertEqual(read("holdfast://a?lease=2m&zero_first=yes")[1:], (120, True))
         redis_habit = {"priority_steps": range(10), "lease": 1.5}
         self.assertEqual(read("holdfast://a", transport_options=redis_habit)[1:], (1.5, True))
+        with self.assertWarnsRegex(UserWarning, "ignores queue_order_strategy"):
+            ordered = read("holdfast://a", transport_options={"queue_order_strategy": "priority"})
+        self.assertTrue(ordered.zero_first)
 
     def test_errors_name_the_cause_and_hide_the_token(self):
         for rest, cause in (("a?tsl=1", "unknown option"), ("a?tls=maybe", "true or false"),

@@ -24,7 +24,11 @@ from tests.harness.process import run, temporary_folder
 OWN_NETWORK = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 SIDES = ("holdfast", "redis")
 # The tests that pass on Redis and cannot apply to Holdfast, by a part of their names.
-EXCUSED = {}
+EXCUSED = {
+    "test_Inspect.test_scheduled": "no worker holds a countdown",
+    "test_reconnect_cleanup_is_bounded": "it skips every broker but Redis",
+    "test_cold_shutdown_teardown_is_bounded": "it skips every broker but Redis",
+}
 
 
 def run_side(side, folder, holdfast, *arguments):
@@ -34,9 +38,10 @@ def run_side(side, folder, holdfast, *arguments):
                    "-p", "celery.contrib.pytest", "--timeout", "300", "--junitxml", "report.xml",
                    "--ignore", "t/integration/test_backend.py",  # It is only for Azure's storage.
                    "t/integration", *arguments]
+        env = {**os.environ, "TEST_BROKER": broker, "TEST_BACKEND": redis, "C_FORCE_ROOT": "1",
+               "PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"}
         with open(f"{folder}/log", "w") as log:
-            subprocess.run(command, cwd=folder, stdout=log, stderr=log, check=False, env={
-                **os.environ, "TEST_BROKER": broker, "TEST_BACKEND": redis, "C_FORCE_ROOT": "1"})
+            subprocess.run(command, cwd=folder, stdout=log, stderr=log, check=False, env=env)
 
 
 def outcomes(folder):

@@ -147,6 +147,27 @@ class Stops(Case):
                 self.assertEqual(result_of(shop["echo"].delay(1)), 1)
                 self.assertEqual((shop.names(), helper_of(worker)), ([0], helper))
 
+    def test_acknowledgement_counts_after_the_end_of_its_lease(self):
+        for knows_of_the_end in (False, True):
+            with self.subTest(knows_of_the_end):
+                shop = self.shop("lease=2")
+                slow = RetryPolicy(backoff_min=3600, backoff_max=3600)
+                shop.hf.update_queue(shop.queue(), retry_policy=slow)
+                worker = shop.worker()
+                task = shop["hold"].delay("held")
+                wait_until(shop.runs)
+                os.kill(helper := helper_of(worker), signal.SIGSTOP)
+                wait_until(lambda shop=shop: shop.jobs("delayed"))
+                if not knows_of_the_end:
+                    shop.let_go()
+                    result_of(task)
+                os.kill(helper, signal.SIGCONT)
+                if knows_of_the_end:
+                    worker.wait_until(lambda w=worker: "may run it too" in w.log_tail())
+                    shop.let_go()
+                shop.wait_until_empty()
+                self.assertEqual(shop.names(), ["held"])
+
     def test_worker_replaces_a_killed_helper(self):
         shop = self.shop()
         worker = shop.worker()

@@ -6,6 +6,7 @@ Feed ──take──▶ (a countdown is checked first) ──▶ the channel �
 
 from __future__ import annotations
 
+import functools
 import logging
 import queue
 import threading
@@ -17,7 +18,7 @@ from .._job._job import Job, from_message
 from .._job._outcomes import Backoff, Verdict
 from .._model import _real_time as time
 from .._model._durations import to_proto
-from .._model._errors import HoldfastError
+from .._model._errors import HoldfastError, from_status
 from .._model._events import Event
 from .._model._limits import CREDITS_MAX
 from .._worker._blocked import Blocked
@@ -88,7 +89,7 @@ class Intake:
         self._changing = threading.Lock()  # for the last two, and the next one
         self._has_started = False
         self._closed = threading.Event()
-        self._unchecked: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._chores: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._leases = Leases(client._calls, self._on_lost, lambda job: None)
         options = Options(1, 0, lease, _BACKOFF, _CLOSE_S, False, None, name, False)
         self._settler = Settler(
@@ -99,6 +100,7 @@ class Intake:
             self._leases,
             blocked=Blocked(self.tell),
         )
+        _start(self._do_chores)
 
     def subscribe(self, queues: list[str], prefetch: int) -> None:
         """Replaces the earlier call. prefetch: the limit of unsettled tasks, or 0 for none."""
@@ -117,18 +119,20 @@ class Intake:
         if (job := self._held.pop(key, None)) is not None and self._leases.holds(job):
             self._leases.settling(job)
             self._settler.settle(job, Verdict(kind, delay, TaskNotDone(reason) if reason else None))
+        elif job is not None and kind == "done":
+            self._chores.put(functools.partial(self._delete_late, job))
         self._top_up()
 
     def close(self, kind: str = "returned", reason: str = "") -> None:
         """Settles the remaining tasks in this way."""
         self._closed.set()
-        self._unchecked.put(None)
         self._queues = []
         self._replace_feed()
         for key in list(self._held):
             self.settle(key, kind, reason)
         if not self._settler.wait(_CLOSE_S):
             log.warning("could not settle %d tasks, so they may run again", self._settler.open)
+        self._chores.put(None)
         self._leases.close()
 
     def _top_up(self) -> None:
@@ -164,11 +168,11 @@ class Intake:
 
     def _begin(self) -> None:
         self._has_started = True
-        self._on_news(News(revoked=tuple(self._insist(self._revocations.recent) or ())))
-        _start(self._check_all)
+        recent = self._insist(self._revocations.recent, "read the revocations and take tasks")
+        self._on_news(News(revoked=tuple(recent or ())))
         _start(lambda: self._revocations.sweep(self._closed))
 
-    def _insist(self, function: Callable[[], T]) -> T | None:
+    def _insist(self, function: Callable[[], T], what: str) -> T | None:
         """Repeats a call through an outage. None: the intake has ended."""
         warn_at = 0.0
         while not self._closed.is_set():
@@ -180,7 +184,7 @@ class Intake:
                     self.fail(error)
                 elif time.monotonic() >= warn_at:
                     warn_at = time.monotonic() + _WARN_S
-                    log.warning("tasks wait until their revocations can be read: %s", error)
+                    log.warning("cannot %s yet: %s", what, error)
             self._closed.wait(_RETRY_S)
         return None
 
@@ -190,16 +194,31 @@ class Intake:
         self._held[job.key] = job
         return Task(job.key, message.queue, message.body, message.attempts > 1)
 
-    def _check_all(self) -> None:
-        for task, message in iter(self._unchecked.get, None):
-            self._check(task, message)
+    def _do_chores(self) -> None:
+        for chore in iter(self._chores.get, None):
+            chore()
+
+    def _delete_late(self, job: Job) -> None:
+        """A task that has run must not run again only because an outage outlasted its lease."""
+
+        def delete() -> bool:
+            lease = {"job_id": job.key[0], "token": job.key[1]}
+            (result,) = self._client.call("Delete", leases=[lease], allow_late=True).results
+            error = from_status(result.error) if result.HasField("error") else None
+            if error is not None and error.retryable:
+                raise error
+            return error is None
+
+        if not self._insist(delete, f"acknowledge task {_name_of(job)}"):
+            log.warning("task %s was acknowledged too late, so it may run twice", _name_of(job))
 
     def _check(self, task: Task, message: Any) -> None:
         """For a task with a countdown, or one that has failed very often."""
         is_spent = message.failures >= _BACKOFF.max_attempts
+        cover = functools.partial(self._revocations.cover, message)
         if is_spent and not self._settler.policies.decide(task.queue):
             self.settle(task.key, "buried", f"its {message.failures} attempts did not end")
-        elif (is_revoked := self._insist(lambda: self._revocations.cover(message))) is None:
+        elif (is_revoked := self._insist(cover, "check whether a countdown is revoked")) is None:
             return
         elif (job := self._held.get(task.key)) is None or not self._leases.holds(job):
             self.settle(task.key, "returned")
@@ -211,17 +230,18 @@ class Intake:
             self._on_news(News((task,)))
 
     def _on_lost(self, job: Job) -> None:
-        task = job.attributes.get("id", job.id)
         self._on_news(News(lost=(job.key,)))
-        log.warning("the lease of task %s has ended, so another worker may run it too", task)
+        log.warning("task %s has lost its lease, so another worker may run it too", _name_of(job))
 
     def _on_settled(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
         if error is None:
             self._leases.remove(job)
+            return
+        self._leases.drop(job)
+        if verdict.kind == "done":
+            self._chores.put(functools.partial(self._delete_late, job))
         else:
-            self._leases.drop(job)
-            task = job.attributes.get("id", job.id)
-            log.warning("could not settle task %s, so it may run again: %s", task, error)
+            log.warning("could not settle task %s, so it may run again: %s", _name_of(job), error)
 
     # --- What the feed brings: see Receiver.
 
@@ -237,7 +257,7 @@ class Intake:
             if task.queue not in self._queues:
                 self.settle(task.key, "returned")
             elif "eta" in message.attributes or message.failures >= _BACKOFF.max_attempts:
-                self._unchecked.put((task, message))
+                self._chores.put(functools.partial(self._check, task, message))
             else:
                 tasks.append(task)
         if tasks:
@@ -258,6 +278,10 @@ class Intake:
 
     def fail(self, error: HoldfastError) -> None:
         self._on_news(News(error=error))
+
+
+def _name_of(job: Job) -> object:
+    return job.attributes.get("id", job.id)
 
 
 def _eta_of(message: Any) -> float:

@@ -5,6 +5,7 @@ holdfast://[:TOKEN@]HOST[:PORT][,HOST[:PORT]...][/NAMESPACE][?OPTION=VALUE&...]
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote
@@ -26,7 +27,12 @@ _SSL_KEYS = {
 }
 # Ignoring these would merge the queues of applications that Redis or SQS kept apart.
 _PREFIX_OPTIONS = ("global_keyprefix", "queue_name_prefix")
+_REDIS_DEFAULT_PATH = "0"  # There, it is the same as no path.
 _LEASE_MIN_S = 1.0
+_QUEUE_ORDER = (
+    "Holdfast ignores queue_order_strategy, so a worker does not prefer its first queue. Give "
+    "urgent tasks a priority in one queue, or their own workers."
+)
 _FLAGS = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
 
 
@@ -57,15 +63,20 @@ def configure(connection: Any) -> Configuration:
         for name, key in _SSL_KEYS.items()
     }
     prefix = next((options[name] for name in _PREFIX_OPTIONS if options.get(name)), "")
+    path = connection.virtual_host.strip("/")
     bearer(token := str(connection.password or ""))
     settings = Settings(
         endpoints=tuple(parse_endpoints(hosts)) if hosts else (),
         token=token,
         tls=bool(connection.ssl or tls["server_name"]) or _flag(options, "tls"),
-        namespace=".".join(filter(None, [connection.virtual_host.strip("/"), prefix])),
+        namespace=".".join(filter(None, [path != _REDIS_DEFAULT_PATH and path, prefix])),
         **tls,
     )
-    zero_first = _flag(options, "zero_first", default="priority_steps" in options)
+    has_queue_order = options.get("queue_order_strategy", "round_robin") != "round_robin"
+    if has_queue_order:
+        warnings.warn(_QUEUE_ORDER, stacklevel=1)
+    has_redis_priorities = has_queue_order or "priority_steps" in options
+    zero_first = _flag(options, "zero_first", default=has_redis_priorities)
     return Configuration(settings, _lease(options.get("lease")), zero_first)
 
 
@@ -75,7 +86,10 @@ def _spread(connection: Any) -> None:
     for url in filter(str.strip, [connection.hostname, *connection.alt]):
         scheme, _, rest = url.strip().rpartition("://")
         if scheme and scheme.lower() not in SCHEMES:
-            raise ValueError("each URL of the broker must begin with holdfast:// or holdfasts://")
+            raise ValueError(
+                "each URL of the broker must begin with holdfast:// or holdfasts://; to use "
+                "another broker, such as memory:// in tests, also set broker_transport to None"
+            )
         rest, _, query = rest.partition("?")
         credentials, _, rest = rest.rpartition("@")
         host, _, namespace = rest.partition("/")
