@@ -147,6 +147,15 @@ class Access(Case):
         self.stop(worker)
         self.assertNotIn(token, f"{reports} {worker.log.read_text()}")
 
+        worker = shop.worker()
+        result_of(shop["echo"].delay(2))
+        node.cli("token", "revoke", "shop")
+        worker.wait_until(lambda: "token" in worker.log_tail().lower())
+        with self.assertRaisesRegex(OperationalError, "token"):
+            shop["echo"].delay(3)
+
+        token = node.cli("token", "create", "shop2", "--allow", allowed).stdout.split()[0]
+        url = f"holdfasts://:{token}@{node.address}/shop?ca={folder}/tls/ca.pem"
         outside = self.enterContext(Shop(node.address, broker_url=url.replace("/shop?", "/other?")))
         with self.assertRaisesRegex(OperationalError, "permission"):
             outside["echo"].delay(1)

@@ -4,12 +4,14 @@ import os
 import pathlib
 import signal
 import sys
+import time
 import urllib.request
 
-from case import Case, result_of
+from case import Case, Shop, result_of
 from holdfast_queue import RetryPolicy
 
 from tests.harness import ports
+from tests.harness.node import Node
 from tests.harness.process import Process
 from tests.harness.wait import wait_until
 
@@ -178,6 +180,27 @@ class Stops(Case):
         wait_until(lambda: has_ended(helper) and worker.log.read_text().count("Connected to") == 2)
         self.assertEqual(result_of(shop["echo"].delay(2)), 2)
         wait_until(lambda: shop.app.control.ping(limit=1))
+
+
+class Outages(Case):
+    def test_tasks_without_acks_late_run_once_although_their_worker_stops_in_an_outage(self):
+        node = Node(os.environ["HOLDFAST_BINARY"], shards=1, listen=ports.reserve_address())
+        with node, Shop(node.address, "lease=5", task_acks_late=False) as shop:
+            for number in range(3):
+                shop["hold"].delay(number)
+            worker = shop.worker("-c", "1")
+            wait_until(lambda: shop.runs() and len(shop.jobs("reserved")) == 2)
+            node.kill()
+            worker.wait_until(lambda: "cannot reach the cluster" in worker.log_tail())
+            shop.let_go()
+            time.sleep(1)  # for a task that starts wrongly
+            worker.stop()
+            self.assertEqual(shop.names(), [0])
+            node.start()
+            shop.worker()
+            shop.wait_until_empty()
+            wait_until(lambda: len(shop.runs()) >= 3)
+            self.assertCountEqual(shop.names(), range(3))
 
 
 class Poison(Case):

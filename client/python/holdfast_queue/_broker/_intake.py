@@ -51,12 +51,14 @@ class Task(NamedTuple):
 class News(NamedTuple):
     """revoked: ids that the worker must know before it gets the tasks.
 
-    lost: tasks that other workers can get now. error: nothing more follows.
+    lost: tasks that other workers can get now. is_connected: None if that has not changed.
+    error: nothing more follows.
     """
 
     tasks: tuple[Task, ...] = ()
     revoked: tuple[str, ...] = ()
     lost: tuple[Key, ...] = ()
+    is_connected: bool | None = None
     error: HoldfastError | None = None
 
 
@@ -198,6 +200,10 @@ class Intake:
         for chore in iter(self._chores.get, None):
             chore()
 
+    def _await_node(self) -> None:
+        self._insist(functools.partial(self._client.call, "GetNodeInfo"), "reach the cluster")
+        self._on_news(News(is_connected=True))
+
     def _delete_late(self, job: Job) -> None:
         """A task that has run must not run again only because an outage outlasted its lease."""
 
@@ -275,6 +281,9 @@ class Intake:
 
     def tell(self, event: Event) -> None:
         log.log(logging.WARNING if event.kind == "disconnected" else logging.INFO, event.message)
+        if event.kind == "disconnected":  # The next stream's event may already have come.
+            self._on_news(News(is_connected=False))
+            self._chores.put(self._await_node)
 
     def fail(self, error: HoldfastError) -> None:
         self._on_news(News(error=error))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import logging
+import threading
 from collections import deque
 from typing import Any, Callable, NamedTuple
 
@@ -23,6 +24,7 @@ from ._url import Configuration
 
 log = logging.getLogger("holdfast_queue")
 
+_STOP_CHECK_S = 0.1
 _numbers = itertools.count(1)
 
 
@@ -61,6 +63,8 @@ class Consumers:
         self._revoked: deque[str] = deque()
         self._lost: set[Key] = set()
         self._is_closed = False
+        self._is_connected = threading.Event()
+        self._is_connected.set()
         self._error: HoldfastError | None = None
         self.unsettled: dict[Key, Any] = {}  # with Celery's Request, once a worker has made one
         self.worker: Any = None  # Celery's Consumer
@@ -105,11 +109,13 @@ class Consumers:
 
     def deliver_task(self) -> bool:
         """Calls one task's consumer. False: nothing waits."""
+        if not self._is_connected.is_set():
+            self._hold_back_prefetched_tasks()
         if (error := self._error) is not None:
             raise (ConnectionError if error.retryable else ChannelError)(str(error))
         if self._lost:
             self._forget_lost_tasks()
-        if not self._inbox:
+        if not self._inbox or not self._is_connected.is_set():
             return False
         task = self._inbox.popleft()
         while self._revoked:
@@ -142,12 +148,24 @@ class Consumers:
             return  # After a fork, the tasks are the parent's.
         if self.worker is not None:  # Celery 5.2 would drop the last acknowledgements of gevent.
             self.worker.perform_pending_operations()
-        if state.should_stop is None and state.should_terminate is None:
+        if not _is_stopping():
             for key, request in list(self.unsettled.items()):
                 if request is not None and request.time_start:
                     self.settle(key, "failed", "its worker has ended with an error")
         self.unsettled.clear()
         broker.close_intake(self._number)
+
+    def _hold_back_prefetched_tasks(self) -> None:
+        """Without acks_late, a task would run twice if its acknowledgement never arrived.
+
+        The prefork pool gets its tasks from this loop, so the loop waits, as it does for RabbitMQ.
+        """
+        while self._error is None and not _is_stopping():
+            requests = filter(None, self.unsettled.copy().values())
+            if all(one.time_start or one.task.acks_late for one in requests):
+                return
+            if self._is_connected.wait(_STOP_CHECK_S):
+                return
 
     def _forget_lost_tasks(self) -> None:
         """Celery drops its prefetched tasks only with the connection, which ends all leases."""
@@ -193,8 +211,14 @@ class Consumers:
         self._revoked.extend(news.revoked)
         self._inbox.extend(news.tasks)
         self._lost.update(news.lost)
+        if news.is_connected is not None:
+            (self._is_connected.set if news.is_connected else self._is_connected.clear)()
         self._error = self._error or news.error
         self._wake()
+
+
+def _is_stopping() -> bool:
+    return state.should_stop is not None or state.should_terminate is not None
 
 
 def _on_task_received(sender: Any, request: Any, **_: Any) -> None:
