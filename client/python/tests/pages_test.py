@@ -41,7 +41,8 @@ class PagesTest(unittest.TestCase):
                 self.assertTrue(any(block in example for example in examples), f"{page}:\n{block}")
 
     def test_the_page_states_the_lowest_version_of_each_dependency(self) -> None:
-        for dependency in metadata.requires("holdfast-queue"):
+        required = [one for one in metadata.requires("holdfast-queue") if "extra ==" not in one]
+        for dependency in required:
             name, version = re.findall(r"[\w.-]+", dependency)
             self.assertIn(f"| `{name}` | {version} |", pages.section("python", "Install"))
 

@@ -98,7 +98,7 @@ def python(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     starter = STARTERS / "python"
     check_starter(holdfast, "python", [interpreter, starter / "producer.py"],
                   [interpreter, starter / "worker.py"])
-    run(interpreter, "client/python/tests/pages_test.py", holdfast)
+    run(interpreter, "client/python/tests/pages_test.py", holdfast, "ExamplesTest")
     run(interpreter, "client/python/tests/push_test.py", holdfast)
     starters.check_secure(holdfast, [str(interpreter), "client/python/examples/secure.py"])
     if HAS_WORKFLOWS:
