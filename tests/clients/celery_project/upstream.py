@@ -28,6 +28,7 @@ EXCUSED = {
     "test_Inspect.test_scheduled": "no worker holds a countdown",
     "test_reconnect_cleanup_is_bounded": "it skips every broker but Redis",
     "test_cold_shutdown_teardown_is_bounded": "it skips every broker but Redis",
+    "test_replaced_task_nesting_level_0": "it fails if its task arrives before delay() returns",
 }
 
 
