@@ -32,7 +32,8 @@ from tests.mistakes.steps import (
 from tests.mistakes.world import World
 
 # After an unnoticed mistake, a wait may never end. The judge has its own patience.
-_GIVE_UP_S = 15
+# Two such waits must outlast the start of a recovered node, which first looks for its old peers.
+_GIVE_UP_S = 25
 _WAITS = re.compile(r"--wait|switchover|holdfast serve")
 _WAITS_FOR_OTHERS = re.compile(r" (new cluster|join): ")
 
