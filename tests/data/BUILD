@@ -32,6 +32,7 @@ holdfast_python_test(
         "recording.py",
         "secured.py",
         "standbys.py",
+        "//proto/holdfast/basic/v1:sources",
         "//tests/api/contract:helpers",
     ] + glob(["features/*.py"]),
     args = ["$(rootpath //server:holdfast)"],

@@ -29,7 +29,7 @@ EXEMPT = {
         "Job.json Job.text Job.omitted_body_bytes JobSpec.json JobSpec.text WorkResult.json "
         "WorkResult.text WorkResult.omitted_bytes QueueDefaults.mixed Job.steps "
         "Job.steps_offset",
-    "only in a hand-out": "Job.allows_waits Job.log_micros",
+    "only in a hand-out": "Job.allows_unread_rows Job.allows_waits Job.log_micros",
     "only in the response to a change":
         "JobGroup.warnings Queue.warnings QueueDefaults.warnings Task.warnings",
     "only in a node's memory": "Job.log",

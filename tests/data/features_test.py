@@ -57,6 +57,9 @@ def without(contents, *words):
 
     kept = {part: {name: value for name, value in contents[part].items() if stays(name)}
             for part in ("queues", "jobs", "statuses", "groups") if part in contents}
+    if "steps" in contents:
+        ids = {job["id"] for jobs in kept["jobs"].values() for job in jobs}
+        kept["steps"] = {job: steps for job, steps in contents["steps"].items() if job in ids}
     if "batches" in contents:
         kept["batches"] = [batch for batch in contents["batches"] if stays(batch["queue"])]
     return contents | kept

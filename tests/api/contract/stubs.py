@@ -15,14 +15,15 @@ for _variable in ("http_proxy", "https_proxy", "grpc_proxy"):
     os.environ.pop(_variable.upper(), None)
 
 _FOLDER = tempfile.TemporaryDirectory(prefix="holdfast-stubs-")
+sys.path.insert(0, _FOLDER.name)
 
 
-def _generate() -> list[str]:
+def _generate(folders: tuple[str, ...]) -> list[str]:
     """Returns the names of the modules."""
     root = pathlib.Path("proto")
     files = sorted(
         str(path.relative_to(root))
-        for folder in ("google/rpc", "holdfast/v1")
+        for folder in folders
         for path in (root / folder).glob("*.proto")
     )
     subprocess.run(
@@ -36,7 +37,7 @@ def _generate() -> list[str]:
         ],
         check=True,
     )
-    sys.path.insert(0, _FOLDER.name)
+    importlib.invalidate_caches()
     return [file.removesuffix(".proto").replace("/", ".") for file in files]
 
 
@@ -56,4 +57,9 @@ def _collect(modules: list[str]) -> types.SimpleNamespace:
     return found
 
 
-v1: Any = _collect(_generate())
+def load(*folders: str) -> Any:
+    """folders: below proto/."""
+    return _collect(_generate(folders))
+
+
+v1 = load("google/rpc", "holdfast/v1")

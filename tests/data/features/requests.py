@@ -71,6 +71,24 @@ class Slots(Feature):
         expect(bodies(self._take("slot")), ["number 1", "number 7", "number 8"])
 
 
+class RequestContents(Feature):
+    GATES = ("RequestContents",)
+
+    def _warnings(self, body: str) -> list[str]:
+        response = self._node.call("Enqueue", queue=self._name("contents"), jobs=[job(body)],
+                                   request_id="contents")
+        return [warning["code"] for warning in response.get("warnings", ())]
+
+    def fill(self) -> Notes:
+        self._warnings("first")
+        return {}
+
+    def check(self, notes: Notes) -> None:
+        expect(["request_id_reused" in self._warnings(body) for body in ("first", "other")],
+               [False, True])
+        expect(bodies(self._take("contents")), ["first"])
+
+
 class Conditions(Feature):
     GATES = ("Conditions", "ForgottenKeys", "Labels", "Revisions", "TypedPayloads")
 

@@ -4,6 +4,7 @@ from tests.data.features import (
     edits,
     groups,
     history,
+    holders,
     keys,
     limits,
     overrides,
@@ -32,7 +33,8 @@ FEATURES: dict[str, type[Feature]] = {feature.__name__: feature for feature in (
     steps.Workflows, workflows.OrderedLetters, keys.NamingKeys, waits.Waits, waits.Cleanups,
     pending.Pending, edits.Edits, keys.ScheduledKeys, overrides.GroupCaps, rejections.Rejections,
     topics.FixedPace, topics.HeldPushes, topics.OrderedCopies, topics.PushReceipts,
-    topics.SubscriberCreators, waits.Interventions)}
+    topics.SubscriberCreators, waits.Interventions, holders.BasicWorkers, holders.Reports,
+    requests.RequestContents, waits.KeptKeys, waits.LateCleanups, waits.Successors)}
 
 # Unfinished work that level 6 can store too.
 BACKLOG = ("Batches", "DeadLetters", "FailedMembers", "FollowUps", "LargeRequests")

@@ -28,6 +28,10 @@ class _Replaying(Feature):
     def _child(self, step: str, queue: str) -> Any:
         return {"step": step, "queue": self._name(queue), "job": job(step)}
 
+    def _on_abort(self, queue: str) -> Any:
+        return row("ON_ABORT", "on_abort",
+                   on_abort={"queue": self._name(queue), "job": job("undo")})
+
     def _rows(self, job_id: str) -> list[str]:
         return [f"{one['kind'].removeprefix('STEP_KIND_')} {one['name']}"
                 for one in self._node.call("ListSteps", job_id=job_id)["steps"]]
@@ -100,10 +104,6 @@ class Waits(_Replaying):
 class Cleanups(_Replaying):
     """A registered cleanup, one that waits for a handler, and the steps of a failed child."""
 
-    def _on_abort(self, queue: str) -> Any:
-        return row("ON_ABORT", "on_abort",
-                   on_abort={"queue": self._name(queue), "job": job("undo")})
-
     def fill(self) -> Notes:
         armed = self._suspend(self._begin("armed"), self._on_abort("undos"), wait={"wake_after": 1})
 
@@ -171,3 +171,79 @@ class Interventions(_Replaying):
 
     def check_a_year_later(self, notes: Notes) -> None:
         expect(bodies([self._resume("asleep")]), ["asleep"])
+
+
+class KeptKeys(_Replaying):
+    """A buried workflow that has its key, and one whose key a newer job has taken."""
+
+    GATES = ("KeptKeys",)
+
+    def _owner(self, queue: str) -> str:
+        """Returns the job that a message for the key reaches."""
+        key = {"queue": self._name(queue), "dedup_key": "k"}
+        return str(self._node.call("SendMessage", key=key, name="hello")["job_id"])
+
+    def fill(self) -> Notes:
+        key, notes = {"dedup_key": "k", "dedup_scope": "DEDUP_SCOPE_DONE"}, {}
+        for queue in "key-kept", "key-taken":
+            held = self._begin(queue, **key)
+            self._settle("Complete", held["lease"], mode="COMPLETE_MODE_BURY", failure=FAILURE,
+                         steps=[row("VALUE", "paid")])
+            notes[queue] = held["id"]
+        self._enqueue("key-taken", job("newer", **key))
+        return notes
+
+    def check(self, notes: Notes) -> None:
+        expect(self._owner("key-kept"), notes["key-kept"])
+        self._settle("Delete", self._reserve("key-taken"))
+        self._node.call("KickJobs", job_ids=[notes["key-taken"]])
+        expect(self._owner("key-taken"), notes["key-taken"])
+
+
+class Successors(_Replaying):
+    """A successor with two messages, of which it will leave one to the next."""
+
+    GATES = ("Successors",)
+
+    def _add_to_cart(self, item: str) -> None:
+        self._node.call("SendMessage", key={"queue": self._name("heirs"), "dedup_key": "k"},
+                        name=item, message_id=item, or_enqueue=job(f"cart for {item}"))
+
+    def _end(self, *unread: int) -> None:
+        held = self._resume("heirs")
+        self._settle("Complete", held["lease"], seen_steps=held["step_count"], unread_rows=unread)
+
+    def fill(self) -> Notes:
+        for item in "tea", "milk", "salt":
+            self._add_to_cart(item)
+        self._end(1, 2)
+        return {}
+
+    def check(self, notes: Notes) -> None:
+        self._add_to_cart("tea")  # It has been received, so the repeat adds nothing.
+        self._end(2)
+        heir = self._resume("heirs")
+        expect((bodies([heir]), self._rows(heir["id"])),
+               (["cart for salt"], ["NOTE predecessor", "MESSAGE salt"]))
+
+
+class LateCleanups(_Replaying):
+    """A cancelled job whose cleanup waits for its handler. A restore ends that job."""
+
+    GATES = ("LateCleanups",)
+
+    def fill(self) -> Notes:
+        held = self._begin("cancels-running")
+        self._node.call("AddSteps", lease=held["lease"], steps=[self._on_abort("cancels-last")])
+        self._node.call("DeleteJobs", job_ids=[held["id"]], cancel_reserved=True)
+        expect(self._peek(held["id"])["cancel_requested"], True)
+        return {"lease": held["lease"]}
+
+    def check(self, notes: Notes) -> None:
+        if not self._restored:
+            expect(self._take("cancels-last"), [])
+            self._node.call("Release", leases=[notes["lease"]])
+        self.check_a_year_later(notes)
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        expect(bodies([self._next("cancels-last")]), ["undo"])
