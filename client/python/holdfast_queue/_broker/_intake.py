@@ -283,7 +283,7 @@ class Intake:
         log.log(logging.WARNING if event.kind == "disconnected" else logging.INFO, event.message)
         if event.kind == "disconnected":  # The next stream's event may already have come.
             self._on_news(News(is_connected=False))
-            self._chores.put(self._await_node)
+            _start(self._await_node)  # A chore may be waiting for a stopped shard.
 
     def fail(self, error: HoldfastError) -> None:
         self._on_news(News(error=error))
