@@ -1,13 +1,15 @@
 """Revocations, events, beat and the backend rpc://."""
 
 import socket
+import threading
 import time
 from unittest import mock
 
 from case import Case, result_of
 from celery import group
 from celery.exceptions import TaskRevokedError
-from holdfast_queue._broker import _revocations
+from holdfast_queue import Event, Unavailable
+from holdfast_queue._broker import _intake, _revocations
 
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -59,6 +61,57 @@ class Revocations(Case):
         self.assertRaises(TaskRevokedError, result_of, task)
         shop.wait_until_empty()
         self.assertEqual(shop.names(), ["held"])
+
+
+class UnreadableRevocations(Case):
+    """The shard of the revocations has stopped, but that of the tasks serves."""
+
+    def setUp(self):
+        self.site = site = self.shop()
+        self.revocations = _revocations.Revocations(site.hf, site.queue("celery.revoked"))
+        self.readable, self.news = threading.Event(), []
+        self.intake = _intake.Intake(site.hf, self.revocations, self.news.append, name="w",
+                                     lease=None)
+        self.addCleanup(self.intake.close)
+        self.addCleanup(self.readable.set)
+
+    def start_without(self, method, warning):
+        """Returns when the intake has warned that it cannot call this method."""
+        real = getattr(self.revocations, method)
+
+        def call(*arguments):
+            if not self.readable.is_set():
+                raise Unavailable("no leader", retryable=True)
+            return real(*arguments)
+
+        setattr(self.revocations, method, call)
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
+            self.intake.subscribe([self.site.queue()], 10)
+            wait_until(lambda: logs.records, "a warning")
+        self.assertRegex(logs.records[0].getMessage(), f"^cannot {warning} yet: no leader")
+
+    def task_count(self):
+        return sum(len(one.tasks) for one in self.news)
+
+    def test_new_worker_warns_and_takes_no_task(self):
+        self.site["echo"].delay(1)
+        self.start_without("recent", "read the revocations and take tasks")
+        self.assertEqual((self.news, len(self.site.jobs("ready"))), ([], 1))
+        self.readable.set()
+        wait_until(lambda: self.task_count() == 1)
+
+    def test_countdown_holds_up_neither_other_tasks_nor_a_reconnection(self):
+        self.site["echo"].apply_async([1], countdown=1000)
+        self.site.hf.kick(self.site.queue(), 1)
+        self.start_without("cover", "check whether a countdown is revoked")
+        self.site["echo"].delay(2)
+        wait_until(lambda: self.task_count() == 1)
+        with self.assertLogs("holdfast_queue", "WARNING"):
+            self.intake.tell(Event("disconnected", "the stream broke"))
+        wait_until(lambda: any(one.is_connected for one in self.news))
+        self.readable.set()
+        wait_until(lambda: self.site.jobs("delayed"))
+        self.assertEqual(self.task_count(), 1)
 
 
 class Events(Case):
