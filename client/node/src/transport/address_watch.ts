@@ -1,7 +1,7 @@
 // Finds out that the address in use hangs, long before a ping would. While a call is late, it races
 // the name's addresses again. A node that is only slow wins that race, because it has a head start.
 
-import { clearTimeout, setTimeout } from '../model/real_time';
+import { clearTimeout, setImmediate, setTimeout } from '../model/real_time';
 import { Dial, type Link, destroy } from './dial';
 import type { Rpc } from './rpc';
 
@@ -37,7 +37,8 @@ export class AddressWatch {
   private check(): void {
     const done = (result: Link | string): void => {
       if (typeof result === 'string') return;
-      destroy(result);
+      // The session is still parsing its first frames. Deno crashes if it is destroyed meanwhile.
+      setImmediate(destroy, result);
       if (this.race?.winner !== this.address) this.onHang();
     };
     this.race = new Dial(this.name.host, this.name.open, done, this.address);
