@@ -239,7 +239,11 @@ def main():
         run(python, *INSTALL, wheel, *pins, *(() if options.long else TEST_PACKAGES))
         if not options.long:
             check_package(options.holdfast, python, folder)
-        library.check(options.holdfast, "python", [python, TESTS / "conformance.py"], options.long)
+        # The oldest grpcio's wheel has c-ares 1.17, which reads only a name's first address from
+        # a hosts file. The check of hung addresses needs all three.
+        resolver = ["env", "GRPC_DNS_RESOLVER=native"] if options.oldest else []
+        library.check(options.holdfast, "python", [*resolver, python, TESTS / "conformance.py"],
+                      options.long)
 
 
 if __name__ == "__main__":
