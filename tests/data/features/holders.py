@@ -2,13 +2,13 @@
 
 import base64
 import contextlib
-import queue
 from typing import Any
 
 import grpc
 
-from tests.api.contract.stubs import load, v1
-from tests.data.features.feature import DAY, HOUR, Feature, Notes, bodies, expect, job
+from tests.api.contract.stubs import load
+from tests.data.features.feature import HOUR, Feature, Notes, bodies, expect, job
+from tests.data.features.streams import take_and_break
 from tests.harness.wait import PATIENCE_S
 
 basic = load("holdfast/basic/v1")
@@ -74,19 +74,7 @@ class Reports(Feature):
     def fill(self) -> Notes:
         name = self._name("reported")
         self._enqueue("reported", job("arrived"), job("missed"))
-        request = v1.WorkRequest(subscribe={"queues": [name], "credits": 2, "reports_leases": True})
-        request.subscribe.lease.FromJsonString(DAY)
-        requests: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        requests.put(request)
-        key, jobs = b"", []
-        with contextlib.closing(grpc.insecure_channel(self._node.address)) as channel:
-            stream = v1.HoldfastStub(channel).Work(iter(requests.get, None), timeout=PATIENCE_S)
-            while len(jobs) < 2:
-                response = next(stream)
-                key = key or response.window.stream_key
-                jobs += response.jobs
-            stream.cancel()
-            requests.put(None)
+        key, jobs = take_and_break(self._node.address, name, 2, reports_leases=True)
         lease = {"job_id": str(jobs[0].id), "token": jobs[0].lease.token}
         self._node.call("ReportLeases", stream_key=base64.b64encode(key).decode(), queues=[name],
                         leases=[lease])

@@ -1,15 +1,9 @@
 """What a shard remembers of requests and hand-outs, and the conditions that a request can have."""
 
-import contextlib
 import hashlib
 import json
-import threading
-from collections.abc import Iterator
 from typing import Any
 
-import grpc
-
-from tests.api.contract.stubs import v1
 from tests.data.features.feature import (
     DAY,
     HOUR,
@@ -22,7 +16,7 @@ from tests.data.features.feature import (
     expect_refusal,
     job,
 )
-from tests.harness.wait import PATIENCE_S
+from tests.data.features.streams import take_and_break
 
 # Two of them do not fit into one response.
 HALF_A_RESPONSE = "0123456789abcdef" * 100_000
@@ -157,20 +151,7 @@ class HandOuts(Feature):
 
     def _work_and_leave(self, queue: str, count: int) -> None:
         """Takes jobs on a Work stream whose leases outlast it, and breaks the stream."""
-        request = v1.WorkRequest(subscribe=v1.Subscribe(queues=[self._name(queue)], credits=count))
-        request.subscribe.lease.FromJsonString(DAY)
-        left = threading.Event()
-
-        def requests() -> Iterator[Any]:
-            yield request
-            left.wait(PATIENCE_S)
-
-        with contextlib.closing(grpc.insecure_channel(self._node.address)) as channel:
-            stream = v1.HoldfastStub(channel).Work(requests(), timeout=PATIENCE_S)
-            while count:
-                count -= len(next(stream).jobs)
-            stream.cancel()
-            left.set()
+        take_and_break(self._node.address, self._name(queue), count)
         self._node.wait_until(lambda: self._node.call(
             "Manage/ListWorkers", queue=self._name(queue))["workers"][0]["state"]
             != "WORKER_STATE_ACTIVE", "the worker to leave")
