@@ -21,6 +21,33 @@ def switch(node, binary):
     node.restart().wait_ready()
 
 
+def term_led_by(node):
+    """The term of the only shard if the node leads it, otherwise None."""
+    members = node.ask("cluster", "status", codes=range(10))["members"]
+    (replica,) = members[0]["status"]["replicas"]
+    return replica["term"] if replica["leading"] else None
+
+
+def counts_after_filter(first):
+    """Adds a filter that a waiting job does not match, while the first node leads throughout.
+
+    A released leader deletes that job, so an election spoils an attempt.
+    """
+    for queue in QUEUES[3:]:
+        wait_until(lambda: first.cli("cluster", "transfer", 1), ignore=AssertionError)
+        term = term_led_by(first)
+        first.cli("enqueue", queue, "x")
+        first.cli("push", "subscribe", queue, "queue:audit", "--match", "type=invoice")
+
+        def counts(queue=queue):
+            return first.ask("queue", "get", queue)["counts"]
+
+        wait_until(lambda: counts()["buried"] or counts()["total_deleted"])
+        if term and term == term_led_by(first):
+            return counts()
+    raise AssertionError("the first node lost the lead in every attempt")
+
+
 class TwoVersions(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
@@ -58,9 +85,7 @@ class TwoVersions(unittest.TestCase):
             wait_until(lambda to=leader: new.cli("cluster", "transfer", to), ignore=AssertionError)
             new.cli("push", "subscribe", "topic", f"queue:q{leader}")
         if new.ask("cluster", "status", codes=range(10))["feature_level"] >= 7:
-            new.cli("enqueue", "mail", "x")
-            new.cli("push", "subscribe", "mail", "queue:audit", "--match", "type=invoice")
-            wait_until(lambda: new.ask("queue", "get", "mail")["counts"]["buried"] == 1)
+            self.assertEqual(counts_after_filter(new)["buried"], 1)
 
     def test_older_apply_sees_no_change_in_a_key_without_a_scope(self):
         node = self.enterContext(Nodes(HOLDFAST, 1))[0]
