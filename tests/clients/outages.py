@@ -42,6 +42,11 @@ def numbers(program: Program, event: str) -> list[int]:
     return [one["n"] for one in list(program.events) if one["event"] == event]
 
 
+def expect_no_rerun(worker: Program) -> None:
+    runs = collections.Counter(numbers(worker, "start"))
+    assert max(runs.values()) == 1, f"jobs ran again: {runs.most_common(3)}"
+
+
 class Scene(contextlib.ExitStack):
     """The proxies, programs and log of one scenario. Its name is also that of its queue."""
 
@@ -113,8 +118,7 @@ class Scene(contextlib.ExitStack):
         self.wait(lambda: proxy.attempts() > len(FAULTS) and time.monotonic() > end, "all faults")
 
     def expect_no_charge(self, worker: Program, queue: str = "") -> None:
-        runs = collections.Counter(numbers(worker, "start"))
-        assert max(runs.values()) == 1, f"jobs ran again: {runs.most_common(3)}"
+        expect_no_rerun(worker)
         counts = self.stage.call("GetQueue", name=queue or self.name)["counts"]
         assert not any(int(counts[key]) for key in ("total_timeouts", "buried", "delayed")), counts
 
