@@ -239,11 +239,15 @@ def main():
         run(python, *INSTALL, wheel, *pins, *(() if options.long else TEST_PACKAGES))
         if not options.long:
             check_package(options.holdfast, python, folder)
-        # The oldest grpcio's wheel has c-ares 1.17, which reads only a name's first address from
-        # a hosts file. The check of hung addresses needs all three.
-        resolver = ["env", "GRPC_DNS_RESOLVER=native"] if options.oldest else []
-        library.check(options.holdfast, "python", [*resolver, python, TESTS / "conformance.py"],
-                      options.long)
+        command = [python, TESTS / "conformance.py"]
+        parts = list(library.PARTS)
+        if options.oldest:
+            # That grpcio's wheel has c-ares 1.17, which reads only a name's first address from a
+            # hosts file. The check of hung addresses needs all three.
+            parts.remove("addresses")
+            library.check(options.holdfast, "python", ["env", "GRPC_DNS_RESOLVER=native", *command],
+                          parts=["addresses"])
+        library.check(options.holdfast, "python", command, options.long, parts=parts)
 
 
 if __name__ == "__main__":
