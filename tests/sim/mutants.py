@@ -95,6 +95,17 @@ def _run_chaos(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
     return False, f"chaos {row.what}: not within {row.seeds} seeds"
 
 
+def _first_failure(tests: str, run: subprocess.CompletedProcess[str],
+                   pattern: str) -> tuple[bool, str]:
+    """(caught, how) of a run of tests. The pattern's group is the name of a failed test."""
+    output = f"{run.stdout}\n{run.stderr}"
+    if failed := re.search(pattern, output, re.MULTILINE):
+        return True, f"{tests}: {failed.group(1)}"
+    if run.returncode != 0:
+        return False, f"could not run: {output.strip()[-100:]}"
+    return False, f"{tests}: no test fails"
+
+
 def _run_test(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
     """(caught, how) of a row whose mutant must fail a Python test of tests/cluster."""
     module, _, pattern = row.what.partition("/")
@@ -105,18 +116,16 @@ def _run_test(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
          *library, "-k", pattern],
         cwd=_HERE.parent.parent, env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
         capture_output=True, text=True, check=False)
-    failed = re.search(r"^(?:FAIL|ERROR): (test\w+)", run.stderr, re.MULTILINE)
-    return bool(failed), f"{module}: {failed.group(1) if failed else 'no test fails'}"
+    return _first_failure(module, run, r"^(?:FAIL|ERROR): (test\w+)")
 
 
 def _run_unit(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
-    """(caught, how) of a row whose mutant must fail a unit test that reads HOLDFAST_MUTANT."""
+    """(caught, how) of a row whose mutant must fail a unit test."""
     run = subprocess.run(
-        [binaries.absolute() / row.what / "tests"], cwd=_HERE.parent.parent,
-        env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
+        [binaries.absolute() / row.what / "tests", "--gtest_fail_fast"],
+        cwd=_HERE.parent.parent, env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
         capture_output=True, text=True, check=False)
-    failed = re.search(r"^\[  FAILED  \] (\w+\.\w+)", run.stdout, re.MULTILINE)
-    return bool(failed), f"{row.what}: {failed.group(1) if failed else 'no test fails'}"
+    return _first_failure(row.what, run, r"^\[  FAILED  \] ([\w/]+\.\w+)")
 
 
 RUNNERS = {"sim": _run_sim, "script": _run_script, "chaos": _run_chaos, "test": _run_test,
