@@ -22,3 +22,13 @@ holdfast_library(
     optimize = True,
     deps = ["//base:pure"],
 )
+
+cc_library(
+    name = "test_main",
+    testonly = True,
+    srcs = ["test_main.cc"],
+    deps = [
+        "//base:pure",
+        "@gtest",
+    ],
+)

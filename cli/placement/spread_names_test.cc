@@ -2,14 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <fstream>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutant.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "queue/model/command.h"
@@ -19,14 +17,6 @@ namespace {
 
 class SpreadNamesTest : public testing::Test {
  protected:
-  // tools/mutants expects a test to fail for each mutant of the names.
-  static void SetUpTestSuite() {
-#ifdef HOLDFAST_MUTANTS
-    if (const char* const name = std::getenv("HOLDFAST_MUTANT"))
-      SetMutant(MutantNamed(name).value_or(Mutant::kNone));
-#endif
-  }
-
   static std::string Refusal(const std::string& queue, QueueSpread spread) {
     const absl::Status status = SpreadNames(queue, spread).status();
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;

@@ -104,13 +104,6 @@ tested_server(
     tags = ["manual"],
 )
 
-cc_library(
-    name = "test_main",
-    testonly = True,
-    srcs = ["test_main.cc"],
-    deps = ["@gtest"],
-)
-
 # On under --config=fuzz.
 config_setting(
     name = "fuzz",

@@ -97,7 +97,7 @@ def holdfast_package(
             testonly = True,
             srcs = private + joined_sources("tests", tests, testonly = True),
             copts = copts + _FALSE_WARNINGS,
-            deps = depset(deps + test_deps + ["//tools/build:test_main", "@gtest"]).to_list(),
+            deps = depset(deps + test_deps + ["//base/testing:test_main", "@gtest"]).to_list(),
         )
     _declare_tests([file[:-len(".cc")] for file in tests], test_options)
     if end_to_end:

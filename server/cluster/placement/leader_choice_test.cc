@@ -1,12 +1,10 @@
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "base/mutant.h"
 #include "gtest/gtest.h"
 #include "server/cluster/placement/planner.h"
 
@@ -31,10 +29,6 @@ size_t RunsWithFourLeaders(uint64_t nodes, uint32_t shards) {
 // The parts of a hot queue lie in consecutive shards. Among 100 nodes, even counts alone keep them
 // apart, so only small clusters show whether the planner avoids neighbors.
 TEST(LeaderChoice, ConsecutiveShardsHaveDifferentLeaders) {
-#ifdef HOLDFAST_MUTANTS
-  if (const char* const name = std::getenv("HOLDFAST_MUTANT"))
-    SetMutant(MutantNamed(name).value_or(Mutant::kNone));
-#endif
   for (const uint64_t nodes : {6, 9, 12, 15}) {
     for (const uint32_t shards : {16, 64, 128}) {
       EXPECT_GE(100 * RunsWithFourLeaders(nodes, shards), size_t{90} * shards)

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <string>
@@ -11,7 +10,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/mutant.h"
 #include "base/prng.h"
 #include "queue/model/feature_level.h"
 #include "server/engine/codec/row_keys.h"
@@ -32,14 +30,6 @@ class AdvanceTest : public testing::Test {
   static constexpr ShardId kOwn{1};
   static constexpr uint32_t kAll = 2;
   static constexpr FeatureLevel kBeforeFloors{7};
-
-  // tools/mutants expects a test to fail for each mutant of the floor.
-  static void SetUpTestSuite() {
-#ifdef HOLDFAST_MUTANTS
-    if (const char* const name = std::getenv("HOLDFAST_MUTANT"))
-      SetMutant(MutantNamed(name).value_or(Mutant::kNone));
-#endif
-  }
 
   static Rows RowsOf(const StateStore& store, Table table) {
     Rows rows;

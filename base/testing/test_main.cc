@@ -1,10 +1,13 @@
 // main() of a package's test binary. With --only_file=PATH, it runs only the tests of that file.
+// In a build with mutants, HOLDFAST_MUTANT switches one on.
 
 #include <cstdio>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <string_view>
 
+#include "base/mutant.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -50,5 +53,10 @@ int main(int argc, char** argv) {
     const std::string_view argument = argv[i];
     if (argument.starts_with(kFlag) && !KeepOnly(argument.substr(kFlag.size()))) return 1;
   }
+#ifdef HOLDFAST_MUTANTS
+  if (const char* const name = std::getenv("HOLDFAST_MUTANT")) {
+    holdfast::SetMutant(holdfast::MutantNamed(name).value_or(holdfast::Mutant::kNone));
+  }
+#endif
   return RUN_ALL_TESTS();
 }
