@@ -3,7 +3,10 @@ load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    exclude = ["wall_clock.*"],
+    exclude = [
+        "choose_mutant.*",
+        "wall_clock.*",
+    ],
     optimize = True,
     deps = [
         "//base",
@@ -23,12 +26,20 @@ holdfast_library(
     deps = ["//base:pure"],
 )
 
+# Apart from the package's library, which would link the monotonic waits into every test.
+holdfast_library(
+    name = "choose_mutant",
+    srcs = ["choose_mutant.cc"],
+    hdrs = ["choose_mutant.h"],
+    deps = ["//base:pure"],
+)
+
 cc_library(
     name = "test_main",
     testonly = True,
     srcs = ["test_main.cc"],
     deps = [
-        "//base:pure",
+        ":choose_mutant",
         "@gtest",
     ],
 )

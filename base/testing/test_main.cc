@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/mutant.h"
+#include "base/testing/choose_mutant.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -53,10 +53,7 @@ int main(int argc, char** argv) {
     const std::string_view argument = argv[i];
     if (argument.starts_with(kFlag) && !KeepOnly(argument.substr(kFlag.size()))) return 1;
   }
-#ifdef HOLDFAST_MUTANTS
-  if (const char* const name = std::getenv("HOLDFAST_MUTANT")) {
-    holdfast::SetMutant(holdfast::MutantNamed(name).value_or(holdfast::Mutant::kNone));
-  }
-#endif
+  const char* const mutant = std::getenv("HOLDFAST_MUTANT");
+  if (mutant != nullptr && !holdfast::ChooseMutant(mutant)) return 1;
   return RUN_ALL_TESTS();
 }

@@ -140,7 +140,7 @@ cc_binary(
         ":profiles",
         ":runs",
         "//base:logging",
-        "//base/testing",
+        "//base/testing:choose_mutant",
         "//tests/sim/scale",
         "//tests/sim/scale/standby",
         "@cli11",

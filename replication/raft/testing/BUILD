@@ -29,7 +29,7 @@ cc_binary(
     srcs = ["script_runner_main.cc"],
     deps = [
         ":testing",
-        "//base/testing",
+        "//base/testing:choose_mutant",
         "@cli11",
     ],
 )

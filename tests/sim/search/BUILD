@@ -23,7 +23,7 @@ cc_binary(
     srcs = ["search_main.cc"],
     deps = [
         ":library",
-        "//base/testing",
+        "//base/testing:choose_mutant",
         "@cli11",
     ],
 )
