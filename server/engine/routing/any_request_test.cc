@@ -10,6 +10,7 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/routing/forward/forward_server.h"
 #include "server/engine/routing/testing/test_node.h"
+#include "server/engine/shard/pacing/bulk_pace.h"
 #include "server/engine/testing/neighbourhood.h"
 #include "server/engine/testing/random_values.h"
 
@@ -58,6 +59,8 @@ TEST(AnyRequest, IsAnsweredAndTheShardGoesOn) {
       node.events().RunUntilIdle();
       // Large ones fill the memory for changes, and wait until it is free.
       if (*reply == nullptr) node.Flush();
+      // Bulk work rests after a mass event.
+      if (*reply == nullptr) node.events().RunFor(BulkPace::kRestMicrosMax);
       ASSERT_NE(*reply, nullptr);
       const absl::StatusOr<ExecuteResult> result = DecodeForwardReply(*reply);
       ASSERT_TRUE(result.ok()) << result.status();
