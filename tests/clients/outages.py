@@ -261,13 +261,13 @@ def slow_worker(scene: Scene) -> None:
     for queue, proxy in proxies.items():
         proxy.delay_s = SLOW_CALL_S
         scene.add(["ok", "chain", "progress", "chain"] * (SLOW_JOBS // 4), queue=queue)
-    end = time.monotonic() + 1.5 * SLOW_LEASE_S
-    scene.wait(lambda: scene.done("one") >= 0.8 * SLOW_JOBS, "the worker with one address")
-    one, several = map(scene.done, proxies)
-    assert several >= 0.4 * one, f"{one} jobs with one address, but {several} with several"
-    scene.wait(lambda: time.monotonic() > end, "the first leases to pass")
-    scene.expect_no_charge(workers["several"], "several")
-    scene.wait(lambda: scene.done("several") == SLOW_JOBS, "the remaining jobs")
+    begin = time.monotonic()
+    scene.wait(lambda: scene.done("one") == SLOW_JOBS, "the worker with one address")
+    one_s = time.monotonic() - begin
+    # All jobs count: the first rounds go into learning the delay, and may cost a new stream.
+    scene.wait(lambda: scene.done("several") == SLOW_JOBS,
+               f"40 % of the pace with one address, which took {one_s:.0f} s", one_s / 0.4 - one_s)
+    scene.wait(lambda: time.monotonic() > begin + 1.5 * SLOW_LEASE_S, "the first leases to pass")
     scene.expect_no_charge(workers["several"], "several")
 
 
