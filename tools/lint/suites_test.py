@@ -33,6 +33,17 @@ class SuitesTest(unittest.TestCase):
                 problems = suites.check(Tree(FILES | {"tests/suites.toml": ROW.replace(old, new)}))
                 self.assertIn(message, problems[-1])
 
+    def test_suite_cannot_run_beside_one_that_it_waits_for_through_another(self) -> None:
+        def problems(b: str, c: str) -> list[str]:
+            table = ROW + "".join(f"{ROW.replace('[a]', name)}beside = {beside}\n"
+                                  for name, beside in (("[b]", b), ("[c]", c)))
+            return suites.check(Tree(FILES | {"tests/suites.toml": table}))
+
+        self.assertEqual(problems(b='["a"]', c='["a"]'), [])
+        self.assertEqual(problems(b="[]", c='["a", "b"]'), [])
+        (problem,) = problems(b="[]", c='["a"]')
+        self.assertIn("c: it cannot run beside 'a', because it waits for 'b'", problem)
+
 
 if __name__ == "__main__":
     unittest.main()

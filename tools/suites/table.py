@@ -81,13 +81,27 @@ def _suite(name: str, row: dict[str, Any], earlier: Iterable[str]) -> Suite:
     return suite
 
 
+def _check_overlaps(suites: Sequence[Suite]) -> None:
+    """`beside` has no effect if the suite still waits for that one through a third."""
+    awaited: dict[str, list[str]] = {}
+    for suite in suites:
+        direct = [name for name in awaited if name not in suite.beside]
+        for third in direct:
+            if through := [name for name in suite.beside if name in awaited[third]]:
+                raise TableError(f"{PATH}: {suite.name}: it cannot run beside '{through[0]}', "
+                                 f"because it waits for '{third}', which waits for that")
+        awaited[suite.name] = direct
+
+
 def parse(text: str) -> list[Suite]:
     """Returns the rows in their order, or raises TableError."""
     try:
         rows = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
         raise TableError(f"{PATH}: {error}") from error
-    return [_suite(name, rows[name], list(rows)[:number]) for number, name in enumerate(rows)]
+    suites = [_suite(name, rows[name], list(rows)[:number]) for number, name in enumerate(rows)]
+    _check_overlaps(suites)
+    return suites
 
 
 def read() -> list[Suite]:
