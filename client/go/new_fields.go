@@ -13,9 +13,10 @@ import (
 )
 
 var firstVersions = map[int32][]int{
-	7: {0, 3, 0},
-	8: {0, 4, 0},
-	9: {0, 5, 0},
+	7:  {0, 3, 0},
+	8:  {0, 4, 0},
+	9:  {0, 5, 0},
+	10: {0, 6, 0},
 }
 
 func newFieldIn(request proto.Message, known int32) (name string, level int32) {

@@ -4,7 +4,7 @@
   <!-- The only home of the group id. `holdfast init java` takes it from here. -->
   <groupId>example.holdfast</groupId>
   <artifactId>holdfast-client</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Holdfast client</name>
   <description>A client and a worker for Holdfast, the durable job queue.</description>
 

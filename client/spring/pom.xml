@@ -4,7 +4,7 @@
   <!-- The group and the version must be those of ../java/pom.xml. -->
   <groupId>example.holdfast</groupId>
   <artifactId>holdfast-spring-boot-starter</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Holdfast Spring Boot starter</name>
   <description>Listeners, transactional enqueues and tests for Spring Boot 3 and 4.</description>
 

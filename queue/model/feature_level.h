@@ -31,7 +31,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(9);
+inline constexpr FeatureLevel kNewestLevel(10);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);

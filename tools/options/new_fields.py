@@ -16,7 +16,7 @@ from tools.options.table import Option, TableError, read_code
 # Version 0.1.0 lacks this level. A call of WaitForJob tells whether a node has it.
 PROBED_LEVEL = 6
 # For each later level, the first version that has it. GetNodeInfo returns a node's version.
-FIRST_VERSIONS = {7: "0.3.0", 8: "0.4.0", 9: "0.5.0"}
+FIRST_VERSIONS = {7: "0.3.0", 8: "0.4.0", 9: "0.5.0", 10: "0.6.0"}
 
 # The fields of a job and the options of a queue have their levels in their tables.
 LEVELS = {
@@ -128,7 +128,7 @@ LANGUAGES = (
                "{imports})\n\nvar firstVersions = map[int32][]int{{\n{versions}}}\n\n"
                "func newFieldIn(request proto.Message, known int32) (name string, level int32) {{\n"
                '\tswitch m := request.(type) {{\n{dispatch}\t}}\n\treturn "", 0\n}}\n{functions}',
-        version="\t{level}: {{{numbers}}},\n",
+        version="\t{key:3} {{{numbers}}},\n",  # gofmt aligns the values.
         dispatch="\tcase *{go}.{message}:\n\t\treturn newIn{message}(m, known)\n",
         function="\nfunc newIn{message}(\n\tm *{go}.{message}, known int32,\n) (string, int32) {{\n"
                  '\tif m == nil {{\n\t\treturn "", 0\n\t}}\n{body}\treturn "", 0\n}}\n',
@@ -244,7 +244,8 @@ class Search:
                                      **self._names(request))
             for method, request in self._requests.items() if self._function(request))
         versions = "".join(
-            language.version.format(level=level, version=first, numbers=first.replace(".", ", "))
+            language.version.format(level=level, key=f"{level}:", version=first,
+                                    numbers=first.replace(".", ", "))
             for level, first in FIRST_VERSIONS.items())
         imports = {self._import(message) for message, text in self._functions.items() if text}
         return notice(language.path, "tools/options/new_fields.py") + language.module.format(

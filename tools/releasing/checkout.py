@@ -15,7 +15,7 @@ _COMMAND_TIMEOUT_S = 12 * 3600
 
 # The commit of each earlier release, and the version that it reports. The newest is last.
 RELEASED = {"1b7bee64": "0.1.0", "6c0bdf0d": "0.1.0", "c56b3f28": "0.2.0", "93b7406d": "0.3.0",
-            "12edf0c5": "0.4.0"}
+            "12edf0c5": "0.4.0", "77bc0dfb": "0.5.0"}
 
 
 class ReleaseError(Exception):

@@ -109,7 +109,7 @@ class ReleaseTest(unittest.TestCase):
             "tools/test", "tools/test --more", "tools/test --long", "tools/upgrade-test 1b7bee64",
             "tools/upgrade-test 6c0bdf0d", "tools/upgrade-test c56b3f28",
             "tools/upgrade-test 93b7406d", "tools/upgrade-test 12edf0c5",
-            "tools/test --only mutants",
+            "tools/upgrade-test 77bc0dfb", "tools/test --only mutants",
             "tools/test-arm64 built-arm64 built-amd64", "tests/clients/first_job FOLDER",
             "npm --prefix client/node run test:git on built-amd64"}, set(calls))
         names = {file.name for file in folder.iterdir()} - {"SHA256SUMS"}

@@ -17,7 +17,7 @@ import (
 	"holdfast.example/holdfast/relay"
 )
 
-const version = "0.5.0"
+const version = "0.6.0"
 
 var commands = map[string]func(context.Context, *settings) error{
 	"run":     run,

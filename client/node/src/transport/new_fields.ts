@@ -41,6 +41,7 @@ export const FIRST_VERSIONS: Record<number, string> = {
   7: '0.3.0',
   8: '0.4.0',
   9: '0.5.0',
+  10: '0.6.0',
 };
 
 function inEnqueueRequest(m: EnqueueRequest, known: number): Found {

@@ -36,7 +36,8 @@ final class NewFields {
   static final Map<Integer, int[]> FIRST_VERSIONS = Map.of(
       7, new int[] {0, 3, 0},
       8, new int[] {0, 4, 0},
-      9, new int[] {0, 5, 0});
+      9, new int[] {0, 5, 0},
+      10, new int[] {0, 6, 0});
 
   private NewFields() {}
 
