@@ -1,4 +1,4 @@
-// The contracts keep our rules, and nothing that somebody depends on ever goes away.
+// The contracts keep our rules, and change only together with their golden files.
 
 #include "proto/contract.h"
 

@@ -59,7 +59,7 @@ holdfast_python_test(
         "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
-        "//tests/clients/released:for_node",
+        "//tests/clients/released:comparison",
     ],
     main = "node_test.py",
     tags = ["requires-network"],

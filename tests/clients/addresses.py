@@ -80,19 +80,14 @@ def worker(scene: Scene) -> None:
     """One job outlasts its lease before the freeze, and again after it."""
     lease_s = 1.5 * scene.move_s  # A renewal begins when two thirds are left.
     program = scene.start_at_name("serve", lease_s)
-    # Without reports, a job that goes into the frozen connection returns only when its lease ends.
-    has_reports = outages.takes_reports(scene.stage)
-    expect_no_harm = scene.expect_no_charge if has_reports else outages.expect_no_rerun
 
     def outlast_lease() -> None:
         end, done = time.monotonic() + lease_s + 1, scene.done()
         (held,) = scene.stage.jobs(scene.name, "JOB_STATE_RESERVED")
         scene.add(["ok"])
         scene.wait(lambda: time.monotonic() > end, "the lease to pass", 2 * lease_s)
-        if not has_reports:
-            scene.wait(lambda: scene.done() > done, "the new job")
         assert not scene.stage.job(held["id"])["failures"], "the running job lost its lease"
-        expect_no_harm(program)
+        scene.expect_no_charge(program)
         assert scene.done() == done + 1, "the worker takes no more jobs"
 
     scene.wait(lambda: scene.host.hung, "the first connection")
@@ -104,7 +99,7 @@ def worker(scene: Scene) -> None:
     outlast_lease()
     release()
     scene.wait(lambda: scene.done() == 4, "the completion", scene.move_s)
-    expect_no_harm(program)
+    scene.expect_no_charge(program)
 
 
 def pending_job(scene: Scene) -> None:

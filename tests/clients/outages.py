@@ -7,7 +7,6 @@ import argparse
 import collections
 import concurrent.futures
 import contextlib
-import http.client
 import os
 import time
 from collections.abc import Callable, Iterable, Sequence
@@ -214,21 +213,8 @@ def stop_with_unsent_completion(scene: Scene) -> None:
     scene.stop(worker)
 
 
-def takes_reports(running: stage.Stage) -> bool:
-    """A node that has ReportLeases rejects an empty report as invalid."""
-    with contextlib.closing(http.client.HTTPConnection(running.leader().ports()["http"],
-                                                       timeout=PATIENCE_S)) as node:
-        node.request("POST", "/v1/Holdfast/ReportLeases", "{}",
-                     {"Content-Type": "application/json"})
-        status = node.getresponse().status
-    assert status in (400, 404, 501), f"an empty report got the status {status}"
-    return status == 400
-
-
 def lost_hand_outs(scene: Scene) -> None:
     """The leases and the first job outlast the scenario, so only a report can return a job."""
-    if not takes_reports(scene.stage):
-        raise Skipped("the server has no ReportLeases")
     proxy = scene.proxy()
     worker = scene.start("work", proxy, lease_s=3600)
     (held,) = scene.stage.add(scene.name, [{"n": 0, "kind": "ok", "ms": 3_600_000}])

@@ -11,12 +11,13 @@ import { PATIENCE_MS } from '../harness/harness.mjs';
 const { SITE, WITH_LIBRARIES } = process.env;
 const url = (path) => pathToFileURL(join(SITE, path)).href;
 
-// The pages that 0.1.0 to 0.4.0 name in messages, comments, alerts and charts, and what a reader
-// who follows them looks for. Never remove a line.
+// The pages that the last release names in messages, comments, alerts and charts, and what a
+// reader who follows them looks for.
 const NAMED_BY_RELEASES = {
   apply: 'holdfast export',
   autoscaling: 'demand',
   backup: 'restore',
+  celery: 'broker',
   cli: 'exit code',
   clients: 'typed JSON',
   concepts: 'lease',
@@ -39,13 +40,16 @@ const NAMED_BY_RELEASES = {
   kubernetes: 'members',
   'leader-hints': 'header',
   monitoring: 'alert',
+  node: 'Worker',
   operations: 'members',
   production: 'cluster',
   push: 'secret',
+  python: 'Worker',
   'queue-options': 'max_jobs',
   'reference/alerts': 'alert',
   'reference/clients': 'typed JSON',
   'reference/connections': 'endpoint',
+  'reference/install': 'package',
   'reference/warnings': 'delay_beyond_ttl',
   'reference/workflows': 'The protocol',
   scaling: 'shard',

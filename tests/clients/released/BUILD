@@ -1,23 +1,25 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+filegroup(
+    name = "comparison",
+    srcs = glob([
+        "readers/c*.py",
+        "recorded/*",
+    ]) + [
+        "breaks.py",
+        "breaks.toml",
+        "builds.py",
+        "documented.py",
+        "readers/node.mjs",
+        "signatures.py",
+        "//:CHANGELOG.md",
+    ],
+    visibility = ["//tests/clients:__pkg__"],
+)
+
 holdfast_python_test(
     name = "signatures_test",
     size = "small",
-    srcs = [
-        "builds.py",
-        "readers/cpp.py",
-        "signatures.py",
-    ],
+    srcs = [":comparison"],
     main = "signatures_test.py",
-)
-
-filegroup(
-    name = "for_node",
-    srcs = glob(["*/node.txt"]) + [
-        "builds.py",
-        "readers/cpp.py",
-        "readers/node.mjs",
-        "signatures.py",
-    ],
-    visibility = ["//tests/clients:__pkg__"],
 )

@@ -1,6 +1,6 @@
 """Runs the conformance suite on the libraries' streams and on the calls that replace them.
 
-Each run uses this checkout's library, with this server or with that of a release.
+Each run uses this checkout's library, with this server or with that of the last release.
 """
 
 import concurrent.futures

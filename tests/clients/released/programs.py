@@ -1,4 +1,4 @@
-"""Runs a release's programs with this checkout's library: programs.py HOLDFAST PART
+"""Runs the release's documented programs with this checkout's library: programs.py HOLDFAST PART
 
 `run` starts it in a copy of the release, so `tests` and all relative paths are the release's.
 """
@@ -21,32 +21,23 @@ import builds
 import signatures
 from builds import ROOT, run
 
-from tests.clients import endings, library, starters
+from tests.clients import starters
 from tests.clients.cluster import Cluster
+from tests.harness.node import Node
 from tests.harness.process import Process
 
 RELEASE = pathlib.Path.cwd()
 STARTERS = RELEASE / "cli/init/starters"
-# The other parts of the suite repeat the same calls under faults.
-SUITE = [part for part in library.PARTS
-         if part in ("features", "abilities", "handler_endings", "warnings")]
-# Since 0.4.0, a release has examples of workflows, and an interpreter for each library.
-HAS_WORKFLOWS = (RELEASE / "tests/clients/workflows").exists()
 Command = Sequence[object]
 
 CPP_BUILD = """\
-[cc_binary(
-    name = name,
+cc_binary(
+    name = "mail",
     testonly = True,
-    srcs = glob([name + "*.cc", "client/examples/cpp/*.h"]),
+    srcs = ["mail.cc"],
     copts = ["-Wno-error"],
-    deps = [
-        "//client",
-        "//proto/holdfast/schedule/v1:schedule",
-        "@absl",
-        "@nlohmann_json//:json",
-    ],
-) for name in ["conformance", "mail"]]
+    deps = ["//client", "@absl"],
+)
 """
 
 
@@ -80,56 +71,64 @@ def check_starter(holdfast: str, name: str, producer: Command, worker: Command,
     passed(f"{name}: the starter")
 
 
-def check_suite(holdfast: str, language: str, command: Command) -> None:
-    library.check(holdfast, language, [str(word) for word in command],
-                  parts=[*SUITE, "endings"])
+def link_to_checkout(*paths: str) -> None:
+    """Replaces these files and folders of the release with this checkout's."""
+    for path in paths:
+        (RELEASE / path).rename(RELEASE / f"{path}.released")
+        (RELEASE / path).symlink_to(ROOT / path)
 
 
-def check_interpreter(holdfast: str, language: str, command: Command) -> None:
-    """The release's interpreter calls the whole API for workflows, and must match its model."""
-    from tests.clients.workflows import compare, generator
-    compare.check(holdfast, command,
-                  generator.Dialect(has_native_races=language in ("python", "node")))
-    passed(f"{language}: the interpreter")
+def check_manual(holdfast: str, language: str, folder: pathlib.Path) -> None:
+    """Follows the guides and the tutorial."""
+    # This module builds the libraries of the checkout that its real path is in.
+    link_to_checkout("tests/docs/languages.py")
+    for runner in ("programs", "tutorial"):
+        run(f"tests/docs/{runner}", holdfast, "--language", language,
+            env={"HOLDFAST_TEST_LIBRARIES": str(folder / "libraries")})
+    passed(f"{language}: the guides and the tutorial")
+
+
+def check_first_example(holdfast: str, language: str) -> None:
+    """Runs the program in client/examples, which finds its library by a relative path."""
+    link_to_checkout("proto", f"client/{language}")
+    run("tests/clients/examples", holdfast, language)
+    passed(f"{language}: the first example")
 
 
 def python(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
-    interpreter = builds.python(ROOT, folder, "pytest", "opentelemetry-sdk", "fastapi", "uvicorn")
+    interpreter = builds.python(ROOT, folder, "pytest", "opentelemetry-sdk", "fastapi", "uvicorn",
+                                "sqlalchemy[asyncio]", "aiosqlite")
     starter = STARTERS / "python"
     check_starter(holdfast, "python", [interpreter, starter / "producer.py"],
                   [interpreter, starter / "worker.py"])
-    run(interpreter, "client/python/tests/pages_test.py", holdfast, "ExamplesTest")
-    run(interpreter, "client/python/tests/push_test.py", holdfast)
+    tests = {"pages": "ExamplesTest", "push": "PushTest.test_the_example_runs",
+             "worker/patterns": "PatternsTest", "worker/web": "WebTest.test_the_recipe_for_fastapi"}
+    for file, test in tests.items():
+        run(interpreter, f"client/python/tests/{file}_test.py", holdfast, test,
+            env={"PYTHONPATH": f"{RELEASE}:{RELEASE}/client/python/tests"})
     starters.check_secure(holdfast, [str(interpreter), "client/python/examples/secure.py"])
-    if HAS_WORKFLOWS:
-        for name in ("patterns", "web"):
-            run(interpreter, f"client/python/tests/worker/{name}_test.py", holdfast,
-                env={"PYTHONPATH": f"{RELEASE}:{RELEASE}/client/python/tests"})
-        check_interpreter(holdfast, "python", [interpreter, "client/python/tests/interpreter.py"])
     passed("python: the examples")
-    check_suite(holdfast, "python", [interpreter, "client/python/tests/conformance.py"])
+    check_manual(holdfast, "python", folder)
     return signatures.read_python(interpreter)
 
 
 def django(holdfast: str, folder: pathlib.Path) -> None:
-    interpreter = builds.python(ROOT, folder, "psycopg[binary]")
+    interpreter = builds.python(ROOT, folder)
     manage = [interpreter, STARTERS / "django/manage.py"]
     steps = (STARTERS / "django/NEXT_STEPS").read_text(encoding="utf-8").splitlines()
     check_starter(holdfast, "django", *([*manage, *shlex.split(step)[2:]] for step in steps[-2:]))
-    # This assertion of 0.2.0 back-dates an internal row, which now lasts as long as the record.
-    test = RELEASE / "tests/clients/django_project/outbox_test.py"
-    test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
-                                             "Receipt.objects.get(pk=failed.id).token, failed.id"))
-    # This test compares today's SQL with the release's. Before 0.4.0, that replaced no function.
-    test = test.with_name("migrate_test.py")
-    if test.exists() and "OR REPLACE" not in (RELEASE / "client/go/outbox/schema.sql").read_text():
-        test.write_text(test.read_text().replace(
-            "assertEqual(schema_of(table),",
-            'assertEqual(schema_of(table).replace("CREATE OR REPLACE FUNC", "CREATE FUNC"),'))
-    # This test would build and install the release's own library.
-    test.with_name("wheels_test.py").unlink(missing_ok=True)
-    run(interpreter, "tests/clients/django_project/main.py", holdfast)
-    passed("django: the project")
+    project = copy_starter("django", folder / "project")
+    (project / ".venv").symlink_to(interpreter.parents[1])
+    with Node(holdfast, shards=1) as server:
+        runpy.run_path("tests/clients/django")["check_page"](server, project, "django_tasks")
+    passed("django: the guide")
+
+
+def celery(holdfast: str, folder: pathlib.Path) -> None:
+    interpreter = builds.python(ROOT, folder, *runpy.run_path("tests/clients/celery")["NEWEST"])
+    run(interpreter, "tests/clients/celery_project/main.py", holdfast,
+        "guide_test.Guide.test_first_task_and_the_commands_for_it")
+    passed("celery: the guide")
 
 
 def node(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
@@ -143,15 +142,14 @@ def node(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
                   ["node", starter / "worker.mjs"])
     run("node", "node_modules/typescript/bin/tsc", "--strict", "--exactOptionalPropertyTypes",
         "--noEmit", "--skipLibCheck", "--types", "node", "--target", "es2022", "--module", "node16",
-        "examples/typed.mts", "test/traced_program.mts", cwd=package)
-    for test in ("docs", "push"):
-        run("node", f"test/{test}_test.mjs", cwd=package, env={"HOLDFAST_BIN": holdfast})
+        "examples/typed.mts", cwd=package)
+    # In the first two files, the test of an example has the example's file in its name.
+    for test, names in (("docs", r"\.mjs"), ("push", r"\.mjs"), ("worker/patterns", ".")):
+        run("node", f"--test-name-pattern={names}", f"test/{test}_test.mjs", cwd=package,
+            env={"HOLDFAST_BIN": holdfast})
     starters.check_secure(holdfast, ["node", str(package / "examples/secure.mjs")])
-    if HAS_WORKFLOWS:
-        run("node", "test/worker/patterns_test.mjs", cwd=package, env={"HOLDFAST_BIN": holdfast})
-        check_interpreter(holdfast, "node", ["node", package / "interpreter.mjs"])
     passed("node: the examples")
-    check_suite(holdfast, "node", ["node", package / "conformance.mjs"])
+    check_manual(holdfast, "node", folder)
     return signatures.read_node(built)
 
 
@@ -160,26 +158,22 @@ def go(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     source = RELEASE / "client/go"
     module = (source / "go.mod").read_text(encoding="utf-8").split()[1]
     project = copy_starter("go", folder / "mail", GO_MODULE=module, VERSION="0.0.0")
-    newer = ("internal/interpreter", "examples/workflows") if HAS_WORKFLOWS else ()
-    for program in ("internal/conformance", "internal/examples/secure", "cmd/holdfast-relay",
-                    *newer):
+    for program in ("internal/examples/secure", "examples/workflows"):
         shutil.copytree(source / program, project / pathlib.Path(program).name)
     (project / "guide").mkdir()
     for name in ("guide_test.go", "fixture_test.go", "pools_test.go"):
-        if (source / name).exists():
-            shutil.copy(source / name, project / "guide")
+        shutil.copy(source / name, project / "guide")
     shutil.copy(ROOT / "client/go/go.sum", project)
     builds.go("mod", "edit", "-replace", f"{module}={ROOT}/client/go", cwd=project)
     builds.go("build", "-mod=mod", "-o", "bin/", "./...", cwd=project)
     programs = project / "bin"
     check_starter(holdfast, "go", [programs / "producer"], [programs / "worker"])
-    builds.go("test", "-mod=mod", "-vet=off", "./guide", cwd=project, HOLDFAST_BIN=holdfast)
+    builds.go("test", "-mod=mod", "-vet=off", "./guide", "./workflows", cwd=project,
+              HOLDFAST_BIN=holdfast)
     starters.check_secure(holdfast, [str(programs / "secure")])
-    if HAS_WORKFLOWS:
-        builds.go("test", "-mod=mod", "-vet=off", "./workflows", cwd=project, HOLDFAST_BIN=holdfast)
-        check_interpreter(holdfast, "go", [programs / "interpreter"])
     passed("go: the examples")
-    check_suite(holdfast, "go", [programs / "conformance"])
+    check_manual(holdfast, "go", folder)
+    check_first_example(holdfast, "go")
     return signatures.read_go(ROOT, folder)
 
 
@@ -193,17 +187,18 @@ def java(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     check_starter(holdfast, "java", [*jvm, path, "MailProducer"], [*jvm, path, "MailWorker"],
                   exit_code=143)
 
-    tests = RELEASE / "client/java/src/test"
-    path = ":".join([f"{folder}/classes", f"{tests}/resources", f"{target}/classes",
-                     (target / "classpath").read_text()])
-    names = ["Conformance", "ManualTest", *(["EventInterpreter"] if HAS_WORKFLOWS else [])]
-    run("javac", "-proc:none", "-cp", path, "-d", folder / "classes",
-        "-sourcepath", tests / "java",
-        *(tests / f"java/io/holdfast/{name}.java" for name in names))
-    passed("java: compiling the examples")
-    if HAS_WORKFLOWS:
-        check_interpreter(holdfast, "java", [*jvm, path, "io.holdfast.EventInterpreter"])
-    check_suite(holdfast, "java", [*jvm, path, "io.holdfast.Conformance"])
+    # The release's examples run with this checkout's fixtures, which use internal classes.
+    tests = "src/test/java/io/holdfast"
+    released, current = RELEASE / "client/java" / tests, target.parent / tests
+    shutil.copy(released / "ManualTest.java", current)
+    shutil.rmtree(current / "patterns")
+    shutil.copytree(released / "patterns", current / "patterns")
+    run("mvn", "-B", "-ntp", "-Pcheck", "-Dcheckstyle.skip", "-Dmaven.compiler.failOnWarning=false",
+        "-Dtest=ManualTest,PatternsTest", "test", cwd=target.parent,
+        env={"HOLDFAST_BIN": holdfast, "MAVEN_OPTS": builds.QUICK_JVM})
+    passed("java: the examples")
+    check_manual(holdfast, "java", folder)
+    check_first_example(holdfast, "java")
     return signatures.read_java(target)
 
 
@@ -232,39 +227,40 @@ def spring(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
     return signatures.read_spring(target)
 
 
-def mixed(holdfast: str, folder: pathlib.Path) -> None:
-    runpy.run_path("tests/clients/mixed/run")["check"](
-        holdfast, builds.python(ROOT, folder / "python"), builds.node(ROOT, folder / "node"))
-
-
 def cpp(holdfast: str, folder: pathlib.Path) -> Iterable[str]:
-    """The programs become a package of this workspace for a moment, so Bazel reuses its build."""
-    examples = RELEASE / "client/examples/cpp"
+    """The example becomes a package of this workspace for a moment, so Bazel reuses its build."""
     with tempfile.TemporaryDirectory(prefix="cpp-", dir=signatures.HERE) as name:
         package = pathlib.Path(name)
-        # An #include looks beside its file first, so the programs get the release's headers.
-        (package / "client/examples/cpp").mkdir(parents=True)
-        for header in examples.glob("*.h"):
-            shutil.copy(header, package / "client/examples/cpp")
-        for source in examples.glob("*.cc"):
-            shutil.copy(source, package)
+        shutil.copy(RELEASE / "client/examples/cpp/mail.cc", package)
         (package / "BUILD").write_text(CPP_BUILD)
         label = package.relative_to(ROOT)
-        run("bazel", "build", "--config=clang", f"//{label}:all", cwd=ROOT)
+        run("bazel", "build", "--config=clang", f"//{label}:mail", cwd=ROOT)
         built = pathlib.Path(run("bazel", "info", "--config=clang", "bazel-bin", cwd=ROOT).strip())
-        for program in ("conformance", "mail"):
-            shutil.copy(built / label / program, folder)
+        shutil.copy(built / label / "mail", folder)
     with Cluster(holdfast, nodes=1) as cluster:
         assert run(folder / "mail", cluster.endpoints) == "to anna\n"
     passed("cpp: the example")
-    command = [str(folder / "conformance")]
-    endings.check(holdfast, {"cpp": command})
-    library.check(holdfast, "cpp", command, parts=SUITE)
     return signatures.read_cpp(ROOT)
 
 
+def basic(holdfast: str, folder: pathlib.Path) -> None:
+    """The examples' clients are generated from the release's .proto file."""
+    run("tests/docs/basic_api", holdfast)
+    passed("basic: the README and the guide")
+    run("git", "init", "--quiet")  # The runner asks git for the examples' files.
+    (RELEASE / "client/node/node_modules").symlink_to(ROOT / "client/node/node_modules")
+    run("tests/clients/basic/run", holdfast, "-k", "without_faults", "-k", "killed_node")
+    passed("basic: the examples")
+
+
+def generated(holdfast: str, folder: pathlib.Path) -> None:
+    """The examples that use the full API without a library."""
+    run("tests/clients/examples", holdfast, "ruby", "rust")
+    passed("generated: the examples")
+
+
 def main(holdfast: str, language: str) -> None:
-    parts = (python, django, node, go, java, cpp, spring, mixed)
+    parts = (python, django, celery, node, go, java, spring, cpp, basic, generated)
     part = {one.__name__: one for one in parts}[language]
     with tempfile.TemporaryDirectory(prefix=f"holdfast-released-{language}-") as folder:
         current = part(os.path.abspath(holdfast), pathlib.Path(folder))

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Prints each released public signature that a checkout no longer has, and then exits with 1.
+"""Prints each signature that the last release documents and a checkout lacks, and exits with 1.
 
-With --write, it records the checkout's signatures instead. Generated protobuf code is left out:
-proto/testdata has its contract.
+With --write, it records the checkout's documented signatures instead. Generated protobuf code is
+left out: proto/testdata has its contract.
 """
 
 import argparse
@@ -17,10 +17,13 @@ from collections.abc import Iterable, Iterator
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
+import breaks  # noqa: E402
 import builds  # noqa: E402
-from readers import cpp  # noqa: E402
+import documented  # noqa: E402
+from readers import cli, cpp  # noqa: E402
 
-LANGUAGES = ("python", "node", "go", "java", "spring", "cpp")
+RECORDED = HERE / "recorded"
+LANGUAGES = ("python", "node", "go", "java", "spring", "cpp", "cli")
 # The other headers are installed only because these include them.
 CPP_HEADERS = ("channel", "client", "credentials", "duration", "endpoint_list", "enqueue_options",
                "failure_reason", "job_handle", "job_message", "job_result", "pending_handle",
@@ -46,8 +49,10 @@ def read_go(checkout: pathlib.Path, folder: pathlib.Path) -> list[str]:
                 if not re.search(r"/(api|cmd|internal)(/|$)", path)]
     (folder / "exports").write_text(builds.go(
         "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", *packages, cwd=module))
-    return builds.go("run", HERE / "readers/signatures.go", folder / "exports", *packages,
-                     cwd=module).splitlines()
+    lines = builds.go("run", HERE / "readers/signatures.go", folder / "exports", *packages,
+                      cwd=module).splitlines()
+    usage = builds.go("run", "./cmd/holdfast-relay", "--help", cwd=module)
+    return lines + [f"holdfast-relay {flag}" for flag in re.findall(r"--[a-z][a-z-]*", usage)]
 
 
 def read_java(target: pathlib.Path, package: str = "io/holdfast") -> Iterator[str]:
@@ -88,7 +93,12 @@ def read_cpp(checkout: pathlib.Path) -> Iterator[str]:
             yield from (line for line in lines if re.match(f"holdfast:[: ]{kind}:", line))
 
 
-def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterable[str]:
+def read_cli(checkout: pathlib.Path) -> Iterator[str]:
+    return cli.names(*((checkout / "docs" / page).read_text(encoding="utf-8")
+                       for page in ("cli.md", "reference/settings.md")))
+
+
+def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> list[str]:
     readers = {
         "python": lambda: read_python(builds.python(checkout, folder)),
         "node": lambda: read_node(builds.node(checkout, folder)),
@@ -96,6 +106,7 @@ def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterabl
         "java": lambda: read_java(builds.java(checkout, folder)),
         "spring": lambda: read_spring(builds.spring(checkout, folder)),
         "cpp": lambda: read_cpp(checkout),
+        "cli": lambda: read_cli(checkout),
     }
     return list(readers[language]())
 
@@ -133,31 +144,36 @@ def missing(released: Iterable[str], current: Iterable[str]) -> list[str]:
             if line not in now and not any(accepts_the_same_calls(line, new) for new in added)]
 
 
+def problems(recorded: Iterable[str], current: Iterable[str], broken: set[str]) -> list[str]:
+    """`broken` must be exactly the recorded lines that are missing."""
+    lost = set(missing(list(recorded), current))
+    return ([f"gone, and not in breaks.toml: {line}" for line in sorted(lost - broken)]
+            + [f"in breaks.toml, but not gone: {line}" for line in sorted(broken - lost)])
+
+
 def compare(language: str, current: Iterable[str]) -> bool:
-    """Prints what is missing from any release. Returns whether everything is still there."""
-    current = list(current)
-    files = sorted(HERE.glob(f"*/{language}.txt"))
-    assert files, f"no release has {language}.txt"
-    lost = [f"{file.relative_to(HERE)}: {line}" for file in files
-            for line in missing(file.read_text(encoding="utf-8").splitlines(), current)]
-    print("\n".join(lost) or f"{language}: all released signatures are there", flush=True)
-    return not lost
+    """Prints each problem. Returns whether there was none."""
+    recorded = (RECORDED / f"{language}.txt").read_text(encoding="utf-8").splitlines()
+    found = problems(recorded, current, breaks.read().signatures.get(language, set()))
+    for line in found or ["the documented signatures of the last release are there"]:
+        print(f"{language}: {line}", flush=True)
+    return not found
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--checkout", type=pathlib.Path, default=builds.ROOT)
     parser.add_argument("--only", choices=LANGUAGES, action="append")
-    parser.add_argument("--write", type=pathlib.Path, metavar="FOLDER")
+    parser.add_argument("--write", action="store_true")
     options = parser.parse_args()
     complete = True
     for language in options.only or LANGUAGES:
         with tempfile.TemporaryDirectory(prefix="holdfast-signatures-") as folder:
             lines = read(language, options.checkout.resolve(), pathlib.Path(folder))
         if options.write:
-            options.write.mkdir(exist_ok=True)
-            text = "".join(f"{line}\n" for line in sorted(set(lines)))
-            (options.write / f"{language}.txt").write_text(text, encoding="utf-8")
+            kept = documented.select(options.checkout, language, lines)
+            text = "".join(f"{line}\n" for line in sorted(kept))
+            (RECORDED / f"{language}.txt").write_text(text, encoding="utf-8")
         else:
             complete &= compare(language, lines)
     sys.exit(not complete)
