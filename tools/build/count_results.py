@@ -1,8 +1,8 @@
 """Counts the test results of Bazel commands.
 
 For each command NAME, a folder has NAME.json, Bazel's build events, and NAME.status, its exit
-status. It may also have NAME.seconds. A command that did not build all it should is one failure
-more.
+status. It may also have NAME.seconds, its elapsed time and its CPU time. A command that did not
+build all it should is one failure more.
 """
 
 import collections
@@ -45,11 +45,12 @@ def count(name: str, events: Iterable[Any], status: int) -> tuple[int, list[str]
 
 
 def print_times(folder: str) -> None:
-    """Prints the time of each command in their order, and the ten slowest tests that really ran."""
+    """Prints the times of each command in their order, and the ten slowest tests that really ran."""
     tests = collections.Counter[str]()
     parts = sorted(pathlib.Path(folder).glob("*.seconds"), key=lambda path: path.stat().st_mtime_ns)
     for part in parts:
-        print(f"{int(part.read_text()):6} s  {part.stem}")
+        elapsed, cpu = part.read_text().split()
+        print(f"{elapsed:>6} s {cpu:>6} s of CPU  {part.stem}")
         for event in read_events(part.with_suffix(".json")):
             result = event.get("testResult", {})
             if result and not (result.get("cachedLocally")

@@ -49,10 +49,10 @@ class CountResults(unittest.TestCase):
         out = io.StringIO()
         with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(out):
             pathlib.Path(folder, "unit.json").write_text("\n".join(events), encoding="utf-8")
-            pathlib.Path(folder, "unit.seconds").write_text("20\n", encoding="utf-8")
+            pathlib.Path(folder, "unit.seconds").write_text("20 35\n", encoding="utf-8")
             count_results.print_times(folder)
         self.assertEqual([line.split() for line in out.getvalue().splitlines()], [
-            ["20", "s", "unit"], ["The", "slowest", "tests:"],
+            ["20", "s", "35", "s", "of", "CPU", "unit"], ["The", "slowest", "tests:"],
             ["9", "s", "unit", "//b"], ["7", "s", "unit", "//a"]])
 
     def test_every_other_result_is_a_failure(self):

@@ -27,7 +27,7 @@ SCRIPTS = {
     "tests/run": 'eval "${!1}"; echo "$*" >>../calls',
     "tools/build/bin/bazel": r"""
         case $1 in
-          info) echo "/a b" ;;
+          info) [[ $2 == server_pid ]] && echo "$server" || echo "/a b" ;;
           query) [[ $2 != attr* ]] || printf '//a\n//b\n' ;;
           build) echo build >>../calls; eval "$build" ;;
           test)
@@ -119,6 +119,22 @@ test_c (a.A.test_c) ... skipped 'old'
             "right: Skipped: 1, Time elapsed: 1 s -- in a.OddTest", "right: TestIdle/socket",
             "right: forks # SKIP not here", "right: spawns (0.1ms) # nor here",
             "right: test_c (a.A.test_c) ... skipped 'old'"])
+
+    def test_cpu_time_includes_children_and_the_actions_of_bazels_server(self) -> None:
+        self.write("burn.py", "import time\nwhile time.process_time() < 1: pass")
+        burn = f"python3 {self.root}/burn.py"
+        request, response = (self.root / name for name in ("request", "response"))
+        subprocess.run(["mkfifo", request, response], check=True)
+        # The server has already worked when the run begins.
+        script = f"{burn}; echo; cat {request}; {burn}; echo >{response}; exec cat"
+        with subprocess.Popen(["sh", "-c", script], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as server:
+            server.stdout.readline()
+            self.run_tool("", 0, "1 passed, 0 failed", server=str(server.pid), left="sleep 1",
+                          right=f"{burn}; {burn}", build=f"echo >{request}; cat {response}")
+        cpu = {name: int(seconds) for seconds, name in
+               re.findall(r"(?m)^ +\d+ s +(\d+) s of CPU  (\w+)$", self.output)}
+        self.assertEqual(cpu, {"release": 1, "unit": 0, "left": 0, "right": 2, "last": 0})
 
     def test_failed_build_ends_the_run(self) -> None:
         self.assertEqual(self.run_tool("", 1, "0 passed, 1 failed", build="exit 1"), ["build"])

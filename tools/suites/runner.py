@@ -12,6 +12,7 @@ import time
 from collections.abc import Mapping, Sequence
 
 from tools.releasing.checkout import RELEASED
+from tools.suites import cpu_time
 from tools.suites.table import Suite
 
 _BAZEL_FLAGS = ("--keep_going", "--color=no", "--curses=no", "--show_progress",
@@ -43,6 +44,7 @@ class Runner:
                                            "scratch": results}
         if binary:
             self._inputs["holdfast"] = binary
+        self._bazel = cpu_time.BazelServer()
         self._stopped = threading.Event()
         self._printing = threading.Lock()
 
@@ -102,43 +104,46 @@ class Runner:
 
     def _part(self, name: str, words: list[str], variables: Mapping[str, str],
               output: _Output = _Output.AT_ONCE) -> bool:
-        """Runs one command, and records its output, its exit status and its time."""
+        """Runs one command, and records its output, its exit status and its times."""
         if words[:2] == ["bazel", "test"]:
             words = [*words[:2], *self._test_flags, "--test_summary=terse",
                      f"--build_event_json_file={self._results}/{name}.json", *words[2:]]
-        if words[0] == "bazel":
+        is_bazel = words[0] == "bazel"
+        if is_bazel:
             words = [*words[:2], *_BAZEL_FLAGS, *words[2:]]
         self._say(name, shlex.join(words))
-        begin = time.monotonic()
+        begin, server_before = time.monotonic(), self._bazel.seconds() if is_bazel else 0
         try:
-            status = self._call(name, words, variables, output)
+            status, cpu_seconds = self._call(name, words, variables, output)
         except OSError as error:
             self._say(name, str(error))
-            status = 1
-        # Only Bazel's exit status tells a failed test from a failed build.
-        if words[0] != "bazel":
+            status, cpu_seconds = 1, 0
+        if is_bazel:
+            cpu_seconds += max(self._bazel.seconds() - server_before, 0)
+        else:
+            # Only Bazel's exit status tells a failed test from a failed build.
             status = int(status != 0)
         seconds = round(time.monotonic() - begin)
         (self._results / f"{name}.status").write_text(str(status))
-        (self._results / f"{name}.seconds").write_text(str(seconds))
-        self._say(name, f"{seconds} s" + (", failed" if status else ""))
+        (self._results / f"{name}.seconds").write_text(f"{seconds} {cpu_seconds:.0f}")
+        self._say(name, f"{seconds} s, {cpu_seconds:.0f} s of CPU" + (", failed" if status else ""))
         return status == 0
 
     def _call(self, name: str, words: list[str], variables: Mapping[str, str],
-              output: _Output) -> int:
+              output: _Output) -> tuple[int, float]:
+        """Returns the exit status and the CPU time."""
         # A file, because processes that a failed test leaves behind would keep a pipe open.
         path = self._results / f"{name}.log"
         with (path.open("ab") as writer, path.open("rb") as reader,
               subprocess.Popen(words, env={**os.environ, **variables}, stdin=subprocess.DEVNULL,
                                stdout=writer, stderr=writer) as child):
-            while output is _Output.AT_ONCE and child.poll() is None:
+            while (seconds := cpu_time.wait(child, blocks=output is _Output.AT_THE_END)) is None:
                 self._print(reader.read())
                 time.sleep(_OUTPUT_PERIOD_S)
-            status = child.wait()
             if (rest := reader.read()) and output is _Output.AT_THE_END:
                 rest = f"=== {name}: its output follows\n".encode() + rest
             self._print(rest)
-        return status
+        return child.returncode, seconds
 
     def _say(self, name: str, text: str) -> None:
         self._print(f"=== {name}: {text}\n".encode())
