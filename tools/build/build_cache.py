@@ -5,6 +5,8 @@ clones share it. HOLDFAST_CACHE=off turns it off.
 
 Bazel does not see Debian's compilers, headers and libraries. So a digest of their versions goes
 into the environment of every action, which is part of the action's key.
+
+Usage: build_cache.py SYSTEM [--list]. With --list, it only prints the release's toolchain.
 """
 
 import contextlib
@@ -16,12 +18,17 @@ import shlex
 import subprocess
 import sys
 import time
+from collections.abc import Iterable
 
 _ROOT = pathlib.Path(__file__).resolve().parents[2]
 _BYTES_MAX = 5 << 30
 _PRUNE_INTERVAL_SECONDS = 3600
 # Bazel tracks the files of these packages itself (third_party/repositories.bzl).
 _DECLARED_INPUTS = frozenset({"libcurl4-openssl-dev", "libyaml-dev", "tzdata", "tzdata-legacy"})
+# The compilers, the linkers, and the packages of headers and static libraries. A shared library
+# that the linker reads, such as libc6, always has the version of its package of headers.
+_TOOLCHAIN = re.compile(r".+-dev|protobuf-compiler(-grpc)?"
+                        r"|(binutils|clang|cpp|g\+\+|gcc|lld)(-\d+)?(-[\w-]+-linux-gnu)?")
 
 # The version of each installed package, and the packages that it depends on.
 Installed = dict[str, tuple[str, list[str]]]
@@ -34,16 +41,23 @@ def parse_installed(listing: str) -> Installed:
             for name, version, depends in rows}
 
 
-def versions_digest(wanted: list[str], installed: Installed) -> str:
-    """A digest of the versions of these packages and of all that they depend on."""
-    versions: dict[str, str] = {}
+def toolchain(wanted: Iterable[str], installed: Installed) -> set[str]:
+    """What the compiler and the linker read of these packages and of their dependencies."""
+    found: set[str] = set()
     pending = list(wanted)
     while pending:
         name = pending.pop()
-        if name in installed and name not in versions and name not in _DECLARED_INPUTS:
-            versions[name], depends = installed[name]
-            pending += depends
-    return hashlib.sha256(repr(sorted(versions.items())).encode()).hexdigest()[:16]
+        if name in installed and name not in found and _TOOLCHAIN.fullmatch(name):
+            found.add(name)
+            pending += installed[name][1]
+    return found
+
+
+def versions_digest(names: Iterable[str], installed: Installed) -> str:
+    """A digest of the versions of those packages that are installed and that Bazel cannot see."""
+    versions = [(name, installed[name][0])
+                for name in sorted((set(names) - _DECLARED_INPUTS) & installed.keys())]
+    return hashlib.sha256(repr(versions).encode()).hexdigest()[:16]
 
 
 def prune(folder: pathlib.Path, bytes_max: int) -> None:
@@ -97,20 +111,28 @@ def listed(name: str, system: str) -> list[str]:
     return [package for row in _rows(name) for package in replaced.get(row[0], row)]
 
 
-def main(system: str = "debian-12") -> None:
+def main(system: str = "debian-12", flag: str = "") -> None:
     """Writes the file for a system that tools/build/system names."""
     columns = r"--showformat=${Package}\t${Version}\t${Depends},${Pre-Depends}\n"
     listing = subprocess.check_output(["dpkg-query", "--show", columns], text=True)
     installed = parse_installed(listing)
     server = listed("packages.txt", system)
-    everything = versions_digest(server + listed("packages-tests.txt", system), installed)
+    if flag == "--list":
+        print(*sorted(toolchain(server, installed)))
+        return
+    tests = server + listed("packages-tests.txt", system)
+    test_tools = toolchain(tests, installed)
+    release = versions_digest(toolchain(server, installed), installed)
+    other_builds = versions_digest(test_tools, installed)
     lines = [
         "# Written by tools/setup.",
-        f"build --action_env=HOLDFAST_PACKAGES={everything}",
-        f"build --host_action_env=HOLDFAST_PACKAGES={everything}",
+        f"build --action_env=HOLDFAST_PACKAGES={other_builds}",
+        f"build --host_action_env=HOLDFAST_PACKAGES={other_builds}",
         "# Installing the packages of the tests does not rebuild the release.",
-        f"build:opt --action_env=HOLDFAST_PACKAGES={versions_digest(server, installed)}",
-        f"test --test_env=HOLDFAST_PACKAGES={everything}",
+        f"build:opt --action_env=HOLDFAST_PACKAGES={release}",
+        f"build:opt --host_action_env=HOLDFAST_PACKAGES={release}",
+        "# A test's result also depends on the programs that it runs.",
+        f"test --test_env=HOLDFAST_PACKAGES={versions_digest([*test_tools, *tests], installed)}",
     ]
     if folder := _cache_folder():
         lines.append("build " + shlex.quote(f"--disk_cache={folder}"))

@@ -9,30 +9,49 @@ from tools.build import build_cache
 
 LISTING = """\
 g++\t4:12.2\tg++-12 (>= 12.2), cpp:any | other,
-g++-12\t12.2-14\tlibstdc++-12-dev (= 12.2-14),libc6
-libstdc++-12-dev\t12.2-14\tg++-12,
-libc6\t2.36-9\t,
-cpp\t4:12.3\ttzdata,
+g++-12\t12.2-14\tlibstdc++-12-dev (= 12.2-14), binutils-x86-64-linux-gnu,libzstd1
+libstdc++-12-dev\t12.2-14\tg++-12, libc6-dev,
+libc6-dev\t2.36-9\tlibc6 (= 2.36-9),
+binutils-x86-64-linux-gnu\t2.40-2\t,
+libzstd1\t1.5.4\t,
+cpp\t4:12.3\t,
+bazel-bootstrap\t4.2.3\tlibfontconfig1, libprotobuf-dev,
+libfontconfig1\t2.14\tfonts-dejavu-core | fonts-urw-base35,
+libyaml-dev\t0.2.5\t,
 tzdata\t2026b\t,
-vim\t9.0\tlibc6,
+libvim-dev\t9.0\tlibc6,
 """
+WANTED = ["g++", "bazel-bootstrap", "libyaml-dev", "tzdata", "absent-dev"]
 
 
 class BuildCache(unittest.TestCase):
     def digest(self, listing):
-        return build_cache.versions_digest(["g++", "absent"], build_cache.parse_installed(listing))
+        installed = build_cache.parse_installed(listing)
+        return build_cache.versions_digest(build_cache.toolchain(WANTED, installed), installed)
 
-    def test_key_covers_indirect_dependencies(self):
-        for old in ("libstdc++-12-dev\t12.2-14", "libc6\t2.36-9", "cpp\t4:12.3", "g++\t4:12.2"):
-            with self.subTest(old):
-                self.assertNotEqual(self.digest(LISTING.replace(old, old + "+deb12u1")),
-                                    self.digest(LISTING))
+    def upgraded(self, package):
+        self.assertIn(package, LISTING)
+        return self.digest(LISTING.replace(package, package + "+deb12u1"))
 
-    def test_key_ignores_other_packages(self):
-        self.assertEqual(self.digest(LISTING.replace("vim\t9.0", "vim\t9.1")), self.digest(LISTING))
+    def test_key_covers_what_the_compiler_and_the_linker_read(self):
+        for package in ("libstdc++-12-dev\t12.2-14", "libc6-dev\t2.36-9", "cpp\t4:12.3",
+                        "g++\t4:12.2", "binutils-x86-64-linux-gnu\t2.40-2"):
+            with self.subTest(package):
+                self.assertNotEqual(self.upgraded(package), self.digest(LISTING))
 
-    def test_key_ignores_the_time_zones(self):
-        self.assertEqual(self.digest(LISTING.replace("2026b", "2026f")), self.digest(LISTING))
+    def test_key_ignores_other_packages_and_those_that_bazel_tracks(self):
+        for package in ("libvim-dev\t9.0", "libzstd1\t1.5.4", "libfontconfig1\t2.14",
+                        "tzdata\t2026b", "libyaml-dev\t0.2.5"):
+            with self.subTest(package):
+                self.assertEqual(self.upgraded(package), self.digest(LISTING))
+
+    def test_key_ignores_a_new_font(self):
+        """Bazel's Java accepts one of several fonts, and a second one once rebuilt the release."""
+        self.assertEqual(self.digest(LISTING + "fonts-urw-base35\t2020\t,\n"), self.digest(LISTING))
+
+    def test_setup_also_upgrades_the_libraries_that_bazel_tracks(self):
+        found = build_cache.toolchain(WANTED, build_cache.parse_installed(LISTING))
+        self.assertLessEqual({"libc6-dev", "libyaml-dev"}, found)
 
     def test_pruning_keeps_the_files_that_were_used_last(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

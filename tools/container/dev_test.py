@@ -146,7 +146,10 @@ class GeneratedOptions(unittest.TestCase):
             "build/system": "#!/bin/sh\necho debian-12",
             "build/bin/bazel": "#!/bin/sh",
             "build/bin/dpkg-query": "#!/bin/sh\necho bash installed",
-            "build/build_cache.py": "import os; open('cache.bazelrc', 'w').write(os.getenv('ON'))",
+            "build/bin/apt-get": '#!/bin/sh\necho "$ON $*" >>apt-calls',
+            "build/bin/sudo": '#!/bin/sh\nexec "$@"',
+            "build/build_cache.py": "import os, sys; print('libc6-dev') if '--list' in sys.argv "
+                                    "else open('cache.bazelrc', 'w').write(os.getenv('ON'))",
             "build/toolchain_options.py": "import os; print(os.getenv('ON'), end='')",
         }.items():
             file = self.clone / "tools" / name
@@ -184,6 +187,13 @@ class GeneratedOptions(unittest.TestCase):
         self.set_up("arm64")
         self.set_up("host")
         self.assertEqual(self.options(), ["host"] * 2)
+
+    def test_only_the_first_setup_of_a_host_upgrades_the_toolchain(self) -> None:
+        for system in "amd64", "host", "host":
+            self.set_up(system)
+        update, upgrade = (self.clone / "apt-calls").read_text().splitlines()
+        self.assertRegex(update, "^host update")
+        self.assertRegex(upgrade, "^host install .*--only-upgrade .* libc6-dev$")
 
 
 if __name__ == "__main__":
