@@ -23,7 +23,6 @@ holdfast_package(
         "string_hash.h",
         "types.h",
     ],
-    optimize = True,
     test_deps = [
         ":grpc",
         ":logging",
@@ -60,7 +59,6 @@ holdfast_library(
         ":mutants": ["HOLDFAST_MUTANTS"],
         "//conditions:default": [],
     }),
-    optimize = True,
     textual_hdrs = ["mutant_names.inc"],
     unit = "log",
 )
@@ -78,7 +76,6 @@ holdfast_library(
     srcs = ["monotonic_waits.cc"],
     hdrs = ["monotonic_time.h"],
     alwayslink = True,
-    optimize = True,
     unit = "log",
     deps = [
         ":pure",
@@ -94,7 +91,6 @@ holdfast_library(
         "grpc_deadline.h",
         "spare_poller.h",
     ],
-    optimize = True,
     unit = "log",
     deps = [
         ":monotonic_time",

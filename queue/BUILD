@@ -19,7 +19,7 @@ holdfast_package(
         "paging",
         "tables",
     ],
-    optimize = True,
+    optimize_tests = True,
     private = [
         "commands/children.h",
         "commands/collect.h",

@@ -7,7 +7,6 @@ holdfast_package(
         "//tests/api/contract:one_node_test",
         "//tests/api/memory:grpc_test",
     ],
-    optimize = True,
     test_deps = ["//base/testing"],
     unit = "api",
     deps = [

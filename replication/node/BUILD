@@ -4,7 +4,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:cluster_test"],
-    optimize = True,
     test_deps = [
         "//base/testing:wall_clock",
         "//replication/node/testing",

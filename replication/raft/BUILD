@@ -7,7 +7,6 @@ holdfast_package(
         "//replication/raft/testing:script_test",
         "//tests/sim/search:search_test",
     ],
-    optimize = True,
     private = [
         "consensus.h",
         "core_impl.h",

@@ -14,7 +14,6 @@ holdfast_library(
     name = "leader_duties",
     srcs = [name + ".cc" for name in DUTIES],
     hdrs = [name + ".h" for name in DUTIES],
-    optimize = True,
     unit = "cluster",
     deps = [
         "//base",

@@ -8,7 +8,6 @@ holdfast_package(
         ":crash_test",
         ":log_store_contract_test",
     ],
-    optimize = True,
     private = ["entry_reader.h"],
     test_deps = [
         "//storage/faulty",

@@ -3,7 +3,6 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    optimize = True,
     unit = "log",
     deps = [
         "//base:pure",

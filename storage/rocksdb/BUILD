@@ -9,7 +9,7 @@ holdfast_package(
         "scratch_directory.h",
         "table_options.h",
     ],
-    optimize = True,
+    optimize_tests = True,
     private = [
         "batch_files.h",
         "database.h",
@@ -24,6 +24,7 @@ holdfast_package(
         "staged_files.h",
         "table_options.h",
     ],
+    spare_units = 1,
     test_deps = [
         ":test_support",
         "//base/testing",

@@ -41,12 +41,12 @@ holdfast_python_test(
 )
 
 # Takes packages from npm.
-holdfast_python_test(
-    name = "node_test",
+[holdfast_python_test(
+    name = name,
     size = "medium",
     timeout = "long",  # on a busy machine, installing the packages takes minutes
     srcs = [":suite"],
-    args = ["$(rootpath //server:holdfast)"],
+    args = ["$(rootpath //server:holdfast)"] + flags,
     data = [
         "//:package.json",
         "//client/node:sources",
@@ -63,15 +63,18 @@ holdfast_python_test(
     ],
     main = "node_test.py",
     tags = ["requires-network"],
-)
+) for name, flags in [
+    ("node_test", []),
+    ("node_unit_test", ["--unit"]),
+]]
 
 # Takes packages from PyPI.
-holdfast_python_test(
-    name = "python_test",
+[holdfast_python_test(
+    name = name,
     size = "medium",
     timeout = "long",  # on a busy machine, installing the packages takes minutes
     srcs = [":suite"],
-    args = ["$(rootpath //server:holdfast)"],
+    args = ["$(rootpath //server:holdfast)"] + flags,
     data = [
         "//:README.md",
         "//client/python:sources",
@@ -89,7 +92,10 @@ holdfast_python_test(
     ],
     main = "python_test.py",
     tags = ["requires-network"],
-)
+) for name, flags in [
+    ("python_test", []),
+    ("python_unit_test", ["--unit"]),
+]]
 
 holdfast_python_test(
     name = "server_packages_test",

@@ -1,8 +1,9 @@
 """Builds the Node package and tests it.
 
-    node_test.py HOLDFAST [--long]
+    node_test.py HOLDFAST [--unit | --long]
 
 Everything happens in a temporary folder. The tools are those that tools/setup has installed.
+--unit runs only the linters, the comparison of signatures, and the tests that need no node.
 --long runs only the conformance suite in its long form, the table of endings with child processes,
 and the tests with the oldest and the newest dependencies.
 """
@@ -24,6 +25,8 @@ from tests.clients.workflows.generator import Dialect
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
 MODULES = pathlib.Path(PACKAGE, "package.json").resolve().parent / "node_modules"
+WITHOUT_NODE = ("copies", "data", "layers", "mistakes", "parts", "round_trips", "shared_rules",
+                "transport/deadlines", "transport/patience", "transport/request_slot")
 
 
 def run(*command, **kwargs):
@@ -83,10 +86,14 @@ def main(holdfast):
         environment = {**os.environ, "HOLDFAST_BIN": holdfast, "TMPDIR": name,
                        "npm_config_cache": str(root / "npm-cache")}
         run("npm", "run", "--silent", "build", cwd=package)
-        short = "--long" not in sys.argv
-        if short:
+        if "--unit" in sys.argv:
             assert signatures.compare("node", signatures.read_node(package))
             run("npm", "run", "--silent", "lint", cwd=package)
+            run("node", "--test", *(f"test/{name}_test.mjs" for name in WITHOUT_NODE), cwd=package,
+                env=environment)
+            return
+        short = "--long" not in sys.argv
+        if short:
             run("npm", "test", "--silent", cwd=package, env=environment)
             compare.check(holdfast, ["node", package / "test/interpreter.mjs"], Dialect())
             starters.check_starter(holdfast, "node", "node", package / "my starter")

@@ -1,10 +1,11 @@
 """Builds the Python package, installs it as users do, and tests what was installed.
 
-    python_test.py HOLDFAST [--oldest | --newest] [--python INTERPRETER] [--long]
+    python_test.py HOLDFAST [--oldest | --newest] [--python INTERPRETER] [--unit | --long]
 
 Everything happens in a temporary folder, with a virtual environment of its own. By default it sees
 Debian's grpcio and protobuf. --oldest takes the oldest versions that the package declares from
-PyPI, and --newest the newest. --long runs only the conformance suite, in its long form.
+PyPI, and --newest the newest. --unit runs only the tests that need no node. --long runs only the
+conformance suite, in its long form.
 """
 
 import argparse
@@ -132,8 +133,8 @@ def oldest_dependencies():
     return [dependency.replace(">=", "==") for dependency in project["dependencies"]]
 
 
-def run_tests(holdfast, python, folder):
-    """Runs every file of tests, and shows the output of those that fail."""
+def run_tests(holdfast, python, folder, names=WITH_NODE + WITHOUT_NODE):
+    """Runs these files of tests, and shows the output of those that fail."""
     environment = {**os.environ, "PYTHONPATH": f"{ROOT}:{ROOT / TESTS}", "HOME": str(folder)}
 
     def passes(name):
@@ -151,7 +152,7 @@ def run_tests(holdfast, python, folder):
         return code == 0
 
     with concurrent.futures.ThreadPoolExecutor(TESTS_AT_ONCE) as pool:
-        results = list(pool.map(passes, WITH_NODE + WITHOUT_NODE))
+        results = list(pool.map(passes, names))
     if not all(results):
         raise SystemExit("tests of the package failed")
 
@@ -222,7 +223,9 @@ def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("holdfast", type=os.path.abspath)
     parser.add_argument("--python", default=sys.executable)
-    parser.add_argument("--long", action="store_true")
+    scope = parser.add_mutually_exclusive_group()
+    scope.add_argument("--unit", action="store_true")
+    scope.add_argument("--long", action="store_true")
     versions = parser.add_mutually_exclusive_group()
     versions.add_argument("--oldest", action="store_true")
     versions.add_argument("--newest", action="store_true")
@@ -236,6 +239,10 @@ def main():
         wheel = build(python, folder)
         check_contents(wheel)
         pins = oldest_dependencies() if options.oldest else []
+        if options.unit:
+            run(python, *INSTALL, wheel, *pins, "pydantic")
+            run_tests(options.holdfast, python, folder, WITHOUT_NODE)
+            return
         run(python, *INSTALL, wheel, *pins, *(() if options.long else TEST_PACKAGES))
         if not options.long:
             check_package(options.holdfast, python, folder)

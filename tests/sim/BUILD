@@ -88,6 +88,7 @@ holdfast_package(
         "travel",
     ],
     optimize = True,
+    optimize_tests = True,
     spare_units = 1,
     test_deps = [":profiles"],
     test_options = {

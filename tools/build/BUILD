@@ -1,6 +1,6 @@
-load(":more_tier.bzl", "MORE_TESTS")
 load(":python.bzl", "holdfast_python_test")
 load(":server_test.bzl", "tested_server")
+load(":tiers.bzl", "LONG_TESTS", "MORE_TESTS")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -121,11 +121,11 @@ cc_library(
     linkopts = ["-fsanitize=fuzzer"],
 )
 
-# Fails to build if the list names a test that does not exist.
+# Fails to build if a list names a test that does not exist.
 filegroup(
-    name = "more_tier",
+    name = "tiers",
     testonly = True,
-    srcs = MORE_TESTS,
+    srcs = MORE_TESTS + [test for tests in LONG_TESTS.values() for test in tests],
 )
 
 exports_files([

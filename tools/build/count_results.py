@@ -45,7 +45,7 @@ def count(name: str, events: Iterable[Any], status: int) -> tuple[int, list[str]
 
 
 def print_times(folder: str) -> None:
-    """Prints the times of each command in their order, and the ten slowest tests that really ran."""
+    """Prints the times of each command in order, and the ten slowest tests that really ran."""
     tests = collections.Counter[str]()
     parts = sorted(pathlib.Path(folder).glob("*.seconds"), key=lambda path: path.stat().st_mtime_ns)
     for part in parts:

@@ -17,7 +17,7 @@ JOINER = attr.label(default = Label("//tools/build:join_sources.py"), allow_sing
 
 # One edit recompiles about this many files. With --define=large_units=on, all sources of a library
 # go into its first unit, and the other units take only those whose names clash.
-_FILES_IN_A_UNIT = 14
+_FILES_IN_A_UNIT = 28
 
 def join(ctx, names, places, headers):
     """Registers the action that joins sources, and returns the joined files.
@@ -82,7 +82,7 @@ def joined_sources(name, srcs, optimize = False, **kwargs):
     if not srcs:
         return []
 
-    # .bazelrc looks for "_optimized", which must be in both the label and the files' names.
+    # .bazelrc looks for "_optimized" in the files' names.
     joined = name + ("_optimized" if optimize else "_joined")
     _joined_sources(name = joined, srcs = srcs, tags = ["manual"], **kwargs)
     return select({

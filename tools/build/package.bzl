@@ -32,7 +32,7 @@ def holdfast_library(
       srcs: its sources and private headers.
       hdrs: its other headers.
       unit: its unit in the release binary: see release.bzl. Empty for test code.
-      optimize: whether long tests spend their time in it. Test builds optimize only such code.
+      optimize: whether long tests spend their time in this test code. A `unit` implies it.
       spare_units: more joined files, for sources that use the same private name.
       copts: as in cc_library.
       **kwargs: as in cc_library.
@@ -45,7 +45,7 @@ def holdfast_library(
             name,
             [file for file in srcs if file not in private],
             hdrs = private + hdrs,
-            optimize = optimize,
+            optimize = optimize or bool(unit),
             spare_units = spare_units,
             testonly = kwargs["testonly"],
             unit = unit,
@@ -64,6 +64,7 @@ def holdfast_package(
         copts = [],
         test_deps = [],
         test_options = {},
+        optimize_tests = False,
         end_to_end = [],
         **kwargs):
     """Declares the library and the tests of a package.
@@ -81,6 +82,8 @@ def holdfast_package(
       copts: for the library and the tests.
       test_deps: the libraries that only the tests include.
       test_options: size, data, tags and so on, by the name of a test. "*" applies to every test.
+      optimize_tests: for tests that compute for long. The linker keeps the first copy of each
+        template, so unoptimized tests also slow down the optimized libraries.
       end_to_end: larger tests that `tools/test --changed` runs when this package has changed.
       **kwargs: as in holdfast_library.
     """
@@ -95,7 +98,7 @@ def holdfast_package(
         native.cc_binary(
             name = "tests",
             testonly = True,
-            srcs = private + joined_sources("tests", tests, testonly = True),
+            srcs = private + joined_sources("tests", tests, optimize_tests, testonly = True),
             copts = copts + _FALSE_WARNINGS,
             deps = depset(deps + test_deps + ["//base/testing:test_main", "@gtest"]).to_list(),
         )

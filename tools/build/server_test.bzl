@@ -4,7 +4,7 @@ A test names //server:holdfast in its data, and finds it as server/holdfast. If 
 set in the environment of `bazel test --config=given_server`, the test gets that file instead.
 """
 
-load(":more_tier.bzl", "MORE_TESTS")
+load(":tiers.bzl", "tier_tags")
 
 _SERVER = "//server:holdfast"
 _PATH = "server/holdfast"
@@ -13,8 +13,8 @@ def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
     """Declares an sh_test. If it uses the server, it gets the tag "end-to-end".
 
     Such a test also gets "preloads" if it has a shared library in its data. The static binary
-    cannot load one, so `tools/test --static` leaves out the tests with this tag. A test in
-    MORE_TESTS gets the tag "more".
+    cannot load one, so `tools/test --static` leaves out the tests with this tag. tiers.bzl adds
+    more tags.
 
     Args:
       name: the test.
@@ -29,8 +29,7 @@ def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
         tags = tags + ["end-to-end"]
         if any([label.endswith(".so") for label in data]):
             tags = tags + ["preloads"]
-    if "//%s:%s" % (native.package_name(), name) in MORE_TESTS:
-        tags = tags + ["more"]
+    tags = tags + tier_tags("//%s:%s" % (native.package_name(), name))
 
     # Any package may name the test in its `end_to_end`.
     kwargs.setdefault("visibility", ["//visibility:public"])

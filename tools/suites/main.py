@@ -16,7 +16,7 @@ from tools.suites.table import Suite
 # These flags are short for --only.
 _SHORTHANDS = {"--gcc": "gcc", "--static": "empty-root,static-end-to-end", "--tuned": "tuned",
                "--sanitizers": "sanitizers"}
-_FAST = Suite("fast", "main", "every Bazel test once", ("bazel test --config=clang //...",))
+_FAST = Suite("fast", "long", "every Bazel test once", ("bazel test --config=clang //...",))
 
 
 def _refuse(message: str) -> NoReturn:
@@ -103,7 +103,9 @@ def _test(selected: list[Suite], options: argparse.Namespace, results: str) -> i
     if options.only and skipped:
         _refuse("; ".join(f"cannot run {name}: {why}" for name, why in skipped.items()))
     suites = [suite for suite in selected if suite.name not in skipped]
-    subprocess.run(["tools/setup"], check=True)
+    # The query for changed tests loads every package, and so needs every library.
+    is_ci = not options.changed and all(suite.tier in ("main", "more") for suite in suites)
+    subprocess.run(["tools/setup", *(["ci"] if is_ci else [])], check=True)
     # These come before the release build, so that their failures show early.
     first = _changed_tests(options.changed) if options.changed else []
     if first or suites:

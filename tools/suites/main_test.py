@@ -8,19 +8,21 @@ import subprocess
 import tempfile
 import unittest
 
+from tools.suites import table
+
 REPOSITORY = pathlib.Path("WORKSPACE").resolve().parent
 TABLE = """
 unit = {tier="main", subject="u", command="HOLDFAST_BIN={static} bazel test {parsers}"}
 left = {tier="main", subject="l", command="tests/run left {holdfast}"}
 right = {tier="main", subject="r", command="tests/run right", beside=["left"]}
 last = {tier="main", subject="l", command="tests/run last"}
-later = {tier="more", subject="slower tests", command="tests/run later"}
+later = {tier="more", subject="slower tests", command="tests/run later {tested}"}
 go = {tier="long", subject="g", command=["tests/run go", "tests/run more"], covers=["client/go"]}
 mount = {tier="long", subject="m", command="tests/run mount", needs=["namespaces"]}
 rare = {tier="release", subject="seldom", command="tests/absent", covers=["client"]}
 """
 SCRIPTS = {
-    "tools/setup": "",
+    "tools/setup": 'echo "setup of ${1-all}"',
     "tools/build/system": "echo debian-12",
     "tools/build/bin/unshare": "exit 1",
     # It runs the variable that its first argument names.
@@ -29,7 +31,7 @@ SCRIPTS = {
         case $1 in
           info) [[ $2 == server_pid ]] && echo "$server" || echo "/a b" ;;
           query) [[ $2 != attr* ]] || printf '//a\n//b\n' ;;
-          build) echo build >>../calls; eval "$build" ;;
+          build) echo "build ${*: -1}" >>../calls; eval "$build" ;;
           test)
             echo "test ${*: -2} on $HOLDFAST_BIN" >>../calls
             [[ $* =~ json_file=([^ ]+) ]]
@@ -70,7 +72,8 @@ class MainTest(unittest.TestCase):
         calls = self.run_tool(
             "", 0, "\n1 passed, 0 failed", right="echo from right >&2",
             left="timeout 120 sh -c 'until grep -q right ../calls; do :; done'")
-        self.assertEqual(calls, ["build", "test //a //b on /a b/server/holdfast_static", "right",
+        self.assertEqual(calls, ["build //server:holdfast_static",
+                                 "test //a //b on /a b/server/holdfast_static", "right",
                                  "left /a b/server/holdfast", "last"])
         self.assertIn("from right", self.output)
         self.assertRegex(self.output, "bazel build .*--show_progress ")
@@ -85,12 +88,14 @@ class MainTest(unittest.TestCase):
     def test_last_lines_name_what_only_more_runs(self) -> None:
         self.assertNotIn("later", self.run_tool("", 0, "does not run.\n1 passed, 0 failed"))
         self.assertIn("tools/test --more:\n  slower tests\n", self.output)
-        self.assertEqual(self.run_tool("--more", 0, "1 passed, 0 failed"), ["later"])
+        self.assertEqual(self.run_tool("--more", 0, "1 passed, 0 failed"),
+                         ["build //server:release", "later /a b/server/holdfast"])
         self.assertNotIn("left out", self.output)
 
     def test_ci_runs_both_commands_and_counts_both(self) -> None:
         calls = self.run_tool("", 0, "together\n2 passed, 0 failed", ".ci/run")
-        self.assertEqual(calls[-2:], ["last", "later"])
+        self.assertEqual([call.split()[0] for call in calls[-3:]], ["last", "build", "later"])
+        self.assertEqual(re.findall("setup of .*", self.output), ["setup of ci"] * 2)
         self.run_tool("", 1, "together\n2 passed, 2 failed", ".ci/run", left="exit 1",
                       last="exit 1")
         self.run_tool("", 1, "together\n1 passed, 1 failed", ".ci/run", later="exit 1")
@@ -129,7 +134,7 @@ test_c (a.A.test_c) ... skipped 'old'
         script = f"{burn}; echo; cat {request}; {burn}; echo >{response}; exec cat"
         with subprocess.Popen(["sh", "-c", script], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE) as server:
-            server.stdout.readline()
+            assert server.stdout and server.stdout.readline()
             self.run_tool("", 0, "1 passed, 0 failed", server=str(server.pid), left="sleep 1",
                           right=f"{burn}; {burn}", build=f"echo >{request}; cat {response}")
         cpu = {name: int(seconds) for seconds, name in
@@ -137,7 +142,8 @@ test_c (a.A.test_c) ... skipped 'old'
         self.assertEqual(cpu, {"release": 1, "unit": 0, "left": 0, "right": 2, "last": 0})
 
     def test_failed_build_ends_the_run(self) -> None:
-        self.assertEqual(self.run_tool("", 1, "0 passed, 1 failed", build="exit 1"), ["build"])
+        self.assertEqual(self.run_tool("", 1, "0 passed, 1 failed", build="exit 1"),
+                         ["build //server:holdfast_static"])
 
     def test_only_builds_nothing_that_is_given_or_unused(self) -> None:
         calls = self.run_tool("--only last,left --binary /bin/true", 0, "2 passed, 0 failed")
@@ -145,6 +151,7 @@ test_c (a.A.test_c) ... skipped 'old'
 
     def test_missing_prerequisite_skips_a_suite_unless_it_was_named(self) -> None:
         self.assertEqual(self.run_tool("--long", 0, "1 passed, 0 failed"), ["go", "more"])
+        self.assertIn("setup of all", self.output)
         self.assertIn("mount: skipped: it needs namespaces", self.output)
         self.run_tool("--only mount", 2, "it needs namespaces")
 
@@ -168,6 +175,11 @@ test_c (a.A.test_c) ... skipped 'old'
         self.run_tool("go", 2, "unexpected argument 'go'")
         self.run_tool("--long --fast", 2, "--long")
         self.run_tool("--binary tools", 2, "is not a program")
+
+    def test_ci_compiles_the_server_once(self) -> None:
+        for suite in table.parse((REPOSITORY / table.PATH).read_text()):
+            if suite.tier in ("main", "more"):
+                self.assertLessEqual(suite.inputs(), {"tested", "jobs", "scratch"}, suite.name)
 
     def test_real_table_has_the_suite_of_each_flag(self) -> None:
         shutil.copy(REPOSITORY / "tests/suites.toml", self.root / "tests")

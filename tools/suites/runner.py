@@ -43,7 +43,7 @@ class Runner:
         self._inputs: dict[str, object] = {"jobs": 2 * len(os.sched_getaffinity(0)),
                                            "scratch": results}
         if binary:
-            self._inputs["holdfast"] = binary
+            self._inputs["holdfast"] = self._inputs["tested"] = binary
         self._bazel = cpu_time.BazelServer()
         self._stopped = threading.Event()
         self._printing = threading.Lock()
@@ -67,17 +67,29 @@ class Runner:
     def _prepare(self, wanted: set[str]) -> bool:
         wanted -= self._inputs.keys()
         if wanted & {"holdfast", "static", "amd64"}:
-            build = "bazel build --config=opt //server:holdfast //server:holdfast_static".split()
-            info = "bazel info --config=opt bazel-bin".split()
-            if not (self._part("release", build, {}) and (lines := self._lines("release", info))):
+            if not (folder := self._build("release", ["--config=opt"], "holdfast_static")):
                 return False
-            self._inputs.setdefault("holdfast", f"{lines[-1]}/server/holdfast")
-            self._inputs["static"] = self._inputs["amd64"] = f"{lines[-1]}/server/holdfast_static"
+            self._inputs.setdefault("holdfast", f"{folder}/holdfast")
+            self._inputs["static"] = self._inputs["amd64"] = f"{folder}/holdfast_static"
+        if "tested" in wanted:
+            # With the suites' flags, Bazel keeps its analysis. The target `release` only joins the
+            # release's sources, which finds clashes of their names.
+            flags = ["--config=given_server", "--config=clang"]
+            if not (folder := self._build("server", flags, "release")):
+                return False
+            self._inputs["tested"] = f"{folder}/holdfast"
         for name in sorted(wanted & _PRINTERS.keys()):
             if not (lines := self._lines(name, _PRINTERS[name])):
                 return False
             self._inputs[name] = lines if len(lines) > 1 else lines[0]
         return True
+
+    def _build(self, name: str, flags: Sequence[str], *others: str) -> str:
+        """Builds the server and other targets of its package. Returns their folder, or nothing."""
+        targets = [f"//server:{target}" for target in ("holdfast", *others)]
+        built = (self._part(name, ["bazel", "build", *flags, *targets], {})
+                 and self._lines(name, ["bazel", "info", *flags, "bazel-bin"]))
+        return f"{built[-1]}/server" if built else ""
 
     def _lines(self, name: str, command: Sequence[str]) -> list[str]:
         """What the command prints. If it fails or prints nothing, that counts as a failure."""
@@ -91,7 +103,7 @@ class Runner:
     def _suite(self, suite: Suite, earlier: Sequence[concurrent.futures.Future[bool]],
                output: _Output) -> bool:
         concurrent.futures.wait(earlier)
-        binary = self._inputs.get("holdfast")
+        binary = self._inputs.get("tested" if "tested" in suite.inputs() else "holdfast")
         shared = {"HOLDFAST_BIN": str(binary)} if binary else {}
         passed = True
         for number, (words, variables) in enumerate(suite.calls(self._inputs, list(RELEASED)), 1):

@@ -12,8 +12,8 @@ from tools.suites.needs import NEEDS
 PATH = "tests/suites.toml"
 TIERS = ("main", "more", "long", "release")
 SHIPPED = frozenset({"amd64", "arm64", "packages"})
-_INPUTS = SHIPPED | {"holdfast", "static", "tuned", "release", "previous", "parsers", "jobs",
-                     "scratch"}
+_INPUTS = SHIPPED | {"tested", "holdfast", "static", "tuned", "release", "previous", "parsers",
+                     "jobs", "scratch"}
 _REQUIRED, _LISTS = {"tier", "subject", "command"}, {"needs", "covers", "beside"}
 
 

@@ -5,7 +5,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:lasting_faults_test"],
-    optimize = True,
     test_deps = ["//base/testing"],
     unit = "cluster",
     deps = [

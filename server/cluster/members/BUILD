@@ -5,7 +5,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:members_test"],
-    optimize = True,
     test_deps = [
         "//storage/faulty",
         "//storage/memory_log",

@@ -4,7 +4,6 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    optimize = True,
     test_deps = ["//server/cluster/placement/testing"],
     unit = "cluster",
     deps = [

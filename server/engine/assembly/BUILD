@@ -4,7 +4,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster/in_process:cluster_test"],
-    optimize = True,
     test_deps = [
         "//base/testing",
         "//replication/node/testing",

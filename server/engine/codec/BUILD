@@ -5,7 +5,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
-    optimize = True,
     private = [
         "command_levels.h",
         "job_spec_codec.h",

@@ -7,7 +7,6 @@ holdfast_package(
         "//tests/api/contract:one_node_test",
         "//tests/cluster:cluster_requests_test",
     ],
-    optimize = True,
     test_deps = ["//server/engine/routing/testing"],
     unit = "shard",
     deps = [

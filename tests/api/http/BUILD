@@ -40,6 +40,7 @@ filegroup(
         "//tests/api/manage:managed_node.py",
         "//tests/api/push:receiver.py",
     ],
+    "promtool_test": [],
 }.items()]
 
 holdfast_python_test(

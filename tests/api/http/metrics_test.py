@@ -2,7 +2,6 @@
 
 import pathlib
 import re
-import subprocess
 import unittest
 
 from tests.api.http.http_node import Node
@@ -17,18 +16,12 @@ AGE = 'holdfast_queue_oldest_ready_age_seconds{queue="q"}'
 
 
 class MetricsTest(unittest.TestCase):
-    def promtool(self, *arguments: str, text: str = "") -> None:
-        run = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True,
-                             check=False)
-        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
-
     def test_page_is_well_formed_and_has_what_the_other_files_name(self) -> None:
         node = Node(self).wait_ready()
         node.await_metric('holdfast_member_up{member="1"}', 1)
         node.call("Enqueue", queue="a+$(b);/", jobs=[{}])
         node.call("Reserve", queues=["a+$(b);/"])
         page = node.request("GET", "/metrics")[1]
-        self.promtool("check", "metrics", text=page)
         values = node.metrics()
         counts = [series for series in values if "_count" in series]
         self.assertEqual(len(counts), 5)

@@ -54,7 +54,9 @@ def node(checkout: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
 
 
 def go(*arguments: object, cwd: pathlib.Path, **env: str) -> str:
-    return run(ROOT / "tools/go", *arguments, cwd=cwd, env={"CGO_ENABLED": "0", **env})
+    # Go's tools run faster with more memory.
+    return run(ROOT / "tools/go", *arguments, cwd=cwd,
+               env={"CGO_ENABLED": "0", "GOGC": "400", **env})
 
 
 def java(checkout: pathlib.Path, folder: pathlib.Path, *projects: str, **env: str) -> pathlib.Path:

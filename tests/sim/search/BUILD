@@ -8,6 +8,7 @@ package(
 holdfast_package(
     name = "library",
     optimize = True,
+    optimize_tests = True,
     test_options = {
         "search_test": {"size": "medium"},
     },

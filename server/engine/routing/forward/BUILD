@@ -6,7 +6,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:cluster_requests_test"],
-    optimize = True,
     private = ["read_fields.h"],
     test_deps = ["//server/engine/testing:random_values"],
     unit = "shard",

@@ -4,7 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
-    optimize = True,
+    optimize_tests = True,
     test_deps = ["//storage/memory_state"],
     unit = "shard",
     deps = [

@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/backup:files_test"],
-    optimize = True,
+    optimize_tests = True,
     test_deps = [
         "//server/engine/testing:sample_shard",
         "//storage/faulty",

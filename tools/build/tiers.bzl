@@ -1,10 +1,8 @@
-"""The tests that `tools/test` leaves to `tools/test --more`.
+"""The Bazel tests that plain `tools/test` leaves out. Each entry becomes a tag of its test."""
 
-A test in tests/ belongs here if it takes more than about five seconds, or needs a large program
-that no other test needs. `tools/test` keeps a real run of each protocol, of the C++ library and of
-a failover, although those take longer.
-"""
-
+# `tools/test --more` runs these. A test in tests/ belongs here if it takes more than about five
+# seconds, or needs a large program that no other test needs. `tools/test` keeps a real run of each
+# protocol, of the C++ library and of a failover, although those take longer.
 MORE_TESTS = [
     "//tests/api/basic:cluster_test",
     "//tests/api/basic:leases_test",
@@ -19,7 +17,6 @@ MORE_TESTS = [
     "//tests/api/cli:workflows_test",
     "//tests/api/contract:child_faults_test",
     "//tests/api/contract:edit_faults_test",
-    "//tests/api/contract:placed_test",
     "//tests/api/contract:three_nodes_test",
     "//tests/api/features:groups_test",
     "//tests/api/features:schedules_test",
@@ -27,7 +24,6 @@ MORE_TESTS = [
     "//tests/api/history:faults_test",
     "//tests/api/http2:floods_test",
     "//tests/api/http2:limits_test",
-    "//tests/api/http:alert_rules_test",
     "//tests/api/http:delivery_test",
     "//tests/api/http:listener_test",
     "//tests/api/http:operator_test",
@@ -42,7 +38,6 @@ MORE_TESTS = [
     "//tests/api/memory:budget_test",
     "//tests/api/memory:exhaustion_test",
     "//tests/api/outbox:outbox_test",
-    "//tests/api/proxy:proxies_test",
     "//tests/api/proxy:resets_test",
     "//tests/api/push:backlog_test",
     "//tests/api/push:faults_test",
@@ -83,19 +78,8 @@ MORE_TESTS = [
     "//tests/backup:ties_test",
     "//tests/backup:unique_test",
     "//tests/clients:commands_test",
-    "//tests/clients:node_test",
-    "//tests/clients:python_test",
-    "//tests/clients:server_packages_test",
-    "//tests/cluster/chaos:feature_checkers_test",
-    "//tests/cluster/chaos:group_checkers_test",
-    "//tests/cluster/chaos:group_order_test",
-    "//tests/cluster/chaos:node_view_test",
-    "//tests/cluster/chaos:push_checkers_test",
-    "//tests/cluster/chaos:result_checkers_test",
-    "//tests/cluster/chaos:sqs_checkers_test",
-    "//tests/cluster/chaos:timeline_test",
-    "//tests/cluster/chaos:travel_checkers_test",
-    "//tests/cluster/chaos:workflow_checkers_test",
+    "//tests/clients:node_unit_test",
+    "//tests/clients:python_unit_test",
     "//tests/cluster/in_process:routing_test",
     "//tests/cluster:cli_test",
     "//tests/cluster:client_moves_test",
@@ -135,28 +119,82 @@ MORE_TESTS = [
     "//tests/cluster:weak_states_test",
     "//tests/cluster:worker_moves_test",
     "//tests/cluster:workflow_stranded_test",
-    "//tests/compat/conformance:beanstalkd_test",
-    "//tests/compat/conformance:cluster_test",
-    "//tests/compat/conformance:dropin_kept_test",
     "//tests/compat/conformance:import_test",
     "//tests/compat/conformance:takeover_test",
-    "//tests/compat/interop:fivebeans_beanstalkd_test",
-    "//tests/compat/interop:fivebeans_holdfast_test",
     "//tests/compat/iron:crossings_test",
-    "//tests/compat/package:kubernetes_test",
-    "//tests/compat/package:package_test",
-    "//tests/compat/sqs:celery_test",
     "//tests/compat/sqs:crossings_test",
     "//tests/compat/sqs:query_test",
     "//tests/data:features_test",
     "//tests/data:recorded_test",
     "//tests/data:waits_test",
-    "//tests/docs:disasters_drill_test",
-    "//tests/docs:disasters_failover_test",
     "//tests/docs:production_test",
     "//tests/docs:reference_test",
-    "//tests/fuzz:field_guide_test",
-    "//tests/fuzz:fuzz_run_test",
-    "//tests/fuzz:message_maker_test",
     "//tests/sim:sim_test",
 ]
+
+# CI leaves these out, and neither builds nor installs what only they need. Each key is a long suite
+# of tests/suites.toml, which says after whose change it runs.
+LONG_TESTS = {
+    "drills": [
+        "//tests/docs:disasters_drill_test",
+        "//tests/docs:disasters_failover_test",
+    ],
+    "foreign-clients": [
+        "//tests/compat/conformance:beanstalkd_test",
+        "//tests/compat/interop:fivebeans_beanstalkd_test",
+        "//tests/compat/interop:fivebeans_holdfast_test",
+        "//tests/compat/interop:jackd_beanstalkd_test",
+        "//tests/compat/interop:jackd_holdfast_test",
+        "//tests/compat/interop:node_uses_beanstalkd_test",
+        "//tests/compat/interop:node_uses_holdfast_test",
+        "//tests/compat/interop:nodestalker_beanstalkd_test",
+        "//tests/compat/interop:nodestalker_holdfast_test",
+        "//tests/compat/interop:ruby_uses_beanstalkd_test",
+        "//tests/compat/interop:ruby_uses_holdfast_test",
+        "//tests/compat/iron:clients_test",
+        "//tests/compat/sqs:celery_test",
+    ],
+    "foreign-servers": [
+        "//tests/api/http:alert_rules_test",
+        "//tests/api/http:promtool_test",
+        "//tests/api/proxy:proxies_test",
+    ],
+    "node-library": ["//tests/clients:node_test"],
+    "packages": [
+        "//tests/clients:server_packages_test",
+        "//tests/compat/package:formats_test",
+        "//tests/compat/package:kubernetes_test",
+        "//tests/compat/package:package_test",
+    ],
+    "python-library": ["//tests/clients:python_test"],
+    "test-programs": [
+        "//tests/bench:cost_counts_test",
+        "//tests/bench:neighbour_samples_test",
+        "//tests/bench:push_checks_test",
+        "//tests/cluster/chaos:feature_checkers_test",
+        "//tests/cluster/chaos:group_checkers_test",
+        "//tests/cluster/chaos:group_order_test",
+        "//tests/cluster/chaos:node_view_test",
+        "//tests/cluster/chaos:push_checkers_test",
+        "//tests/cluster/chaos:result_checkers_test",
+        "//tests/cluster/chaos:sqs_checkers_test",
+        "//tests/cluster/chaos:timeline_test",
+        "//tests/cluster/chaos:travel_checkers_test",
+        "//tests/cluster/chaos:workflow_checkers_test",
+        "//tests/fuzz:field_guide_test",
+        "//tests/fuzz:fuzz_run_test",
+        "//tests/fuzz:message_maker_test",
+    ],
+    "variations": [
+        "//tests/api/contract:placed_test",
+        "//tests/compat/conformance:cluster_test",
+        "//tests/compat/conformance:dropin_kept_test",
+    ],
+}
+
+def tier_tags(label):
+    """Returns the tags that put a test into its tier."""
+    suites = [suite for suite, tests in LONG_TESTS.items() if label in tests]
+    if suites:
+        return suites + ["not-in-ci"]
+    return ["more"] if label in MORE_TESTS else []
