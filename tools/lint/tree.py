@@ -20,6 +20,10 @@ class Tree:
     def __init__(self, files):
         """`files` maps paths to texts."""
         self._files = dict(files)
+        self._folders = set()
+        for path in self._files:
+            while path := path.rpartition("/")[0]:
+                self._folders.add(path)
 
     @classmethod
     def read(cls, root):
@@ -54,8 +58,7 @@ class Tree:
 
     def has(self, path):
         """Whether there is such a file or folder."""
-        folder = path.rstrip("/") + "/"
-        return path in self._files or any(name.startswith(folder) for name in self._files)
+        return path in self._files or path.rstrip("/") in self._folders
 
     def text(self, path):
         return self._files[path]
@@ -65,13 +68,7 @@ class Tree:
 
     def folders(self):
         """Every folder that holds a file, at any depth; the root is not among them."""
-        found = set()
-        for path in self._files:
-            parent = path.rpartition("/")[0]
-            while parent:
-                found.add(parent)
-                parent = parent.rpartition("/")[0]
-        return sorted(found)
+        return sorted(self._folders)
 
 
 def is_test_code(path):
