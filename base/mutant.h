@@ -390,6 +390,14 @@ enum class Mutant : uint16_t {
   kSuccessorsNeverEnd,      // a message that is never received starts job after job
   kRestartDropsNamedRow,    // a restart loses a message that its worker has named
   kCleanupOvertakesStep,    // a cancel starts the cleanup while the job's own handler runs
+  // --- safe defaults
+  kCancelledKeySwallowsJob,   // a job that is cancelled before its start keeps its window
+  kStartedJobFreesKey,        // a job that is cancelled after its start frees its key
+  kFollowUpLosesOwnKey,       // a follow-up is dropped as a duplicate of the job that adds it
+  kCancelFreesOrderedGroup,   // by default, a cancel ends a running job of an ordered group at once
+  kLetterLeavesStoppedGroup,  // a dead letter leaves although its group should stop
+  kLapsedLeaseRefused,        // a late delete fails although nobody else has had the job
+  kFailedLeaseLapses,         // a late delete finishes a job that its worker has failed
   kCount,
 };
 

@@ -21,6 +21,7 @@ holdfast_package(
     ],
     optimize_tests = True,
     private = [
+        "commands/admission.h",
         "commands/children.h",
         "commands/collect.h",
         "commands/commands.h",

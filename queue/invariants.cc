@@ -149,9 +149,9 @@ void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const bool keeps_key =
       job.travel == Travel::kEnding
           ? IsChild(job) || KeepsKeyForCleanup(job)
-          : IsBuried(job) &&
-                (IsChild(job) || IsNamedByKey(job) ||
-                 (level >= kLevelOfKeptKeys && IsBuriedWithKey(job) && IsInWorkflow(job)));
+          : IsBuried(job) && (IsChild(job) || IsNamedByKey(job) ||
+                              (IsBuriedWithKey(job) &&
+                               level >= (IsInWorkflow(job) ? kLevelOfKeptKeys : kLevelOfLiveKeys)));
   if (job.state == JobState::kBuried && !keeps_key) CHECK(!HoldsKey(job));
   if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }

@@ -25,8 +25,13 @@ Outcome ExecuteAndKeep(const Command& command, RequestShare share, MachineParts*
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
   if (machine->notices.has_letters()) SendLetters(machine);
-  machine->answered.Keep(command.request, share, outcome, machine->now(),
-                         RequestContentOf(command, machine->globals.level()));
+  // A retry with the same id must get another chance, but a copy of a forwarded command must not.
+  const bool is_refused_whole =
+      command.rejects.is_whole && outcome.items.empty() && outcome.code != OutcomeCode::kOk;
+  if (!is_refused_whole || command.request.has_session()) {
+    machine->answered.Keep(command.request, share, outcome, machine->now(),
+                           RequestContentOf(command, machine->globals.level()));
+  }
   machine->windows.EvictOutsideIfMany();
   return outcome;
 }
@@ -76,6 +81,20 @@ Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* mac
   if (warnings.empty() && !command.rejects.is_dry_run)
     return ExecuteAndKeep(command, share, machine);
   return ExecuteUnlessRejected(command, share, std::move(warnings), machine);
+}
+
+// A remembered outcome answers only the jobs that it was for.
+Outcome ReplayUnlessReused(const Command& command, Outcome replay, const MachineParts& machine) {
+  const uint64_t content = RequestContentOf(command, machine.globals.level());
+  if (!IsComparableContent(content)) return replay;
+  const RequestIdentity& request = command.request;
+  const uint64_t first =
+      machine.answered.unique().ContentOf({request.digest_high, request.digest_low});
+  if (!IsComparableContent(first) || first == content) return replay;
+  Outcome reused = Refused(OutcomeCode::kRequestIdReused);
+  const auto* const added = std::ranges::find(replay.items, OutcomeCode::kOk, &ItemOutcome::code);
+  if (added != replay.items.end()) reused.number = OutcomeNumber::OfFirstJob(added->job);
+  return reused;
 }
 
 // nullptr if there is no such set of jobs in memory.
@@ -135,6 +154,7 @@ Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
   parts_->scope = command.scope;
   parts_->in_series = command.request.in_series();
+  parts_->rejects = command.rejects;
   if (MutantIs(Mutant::kCompleteRepeated) &&
       std::holds_alternative<CompleteCommand>(command.body)) {
     return ExecuteNew({.request = {}, .body = command.body}, RequestShare(), parts_.get());
@@ -145,7 +165,7 @@ Outcome Machine::Apply(const Command& command, LogTime now) {
   std::optional<Outcome> answer =
       parts_->answered.Answer(command.request, share, now, parts_->globals.settings(), level());
   if (!answer.has_value()) return ExecuteNew(command, share, parts_.get());
-  if (answer->replayed) WarnAfterReplay(command, *parts_, &*answer);
+  if (answer->replayed) return ReplayUnlessReused(command, *std::move(answer), *parts_);
   return *std::move(answer);
 }
 

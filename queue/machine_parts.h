@@ -75,6 +75,7 @@ struct MachineParts {
   Lifecycle lifecycle;
   std::string_view scope;            // of the current command; valid only within Machine::Apply
   bool in_series = false;            // the same
+  Rejections rejects;                // the same
   std::vector<JobId> last_arrivals;  // see TravelQueries
 };
 

@@ -13,6 +13,8 @@ namespace holdfast {
 
 // The request header that lists the codes to reject, separated by commas.
 inline constexpr char kRejectWarningsHeader[] = "holdfast-reject-warnings";
+// The same for the guards that the client accepts.
+inline constexpr char kAcceptHeader[] = "holdfast-accept";
 
 // table.toml describes the members. `text` is the effect and the remedy.
 struct WarningKind {
@@ -20,6 +22,7 @@ struct WarningKind {
   std::string_view since;
   bool is_from_server = false;
   bool is_rejectable = false;
+  bool is_guard = false;
   std::string_view text;
 
   // `detail`: whole sentences about the case at hand, or empty.

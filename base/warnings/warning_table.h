@@ -9,474 +9,384 @@ namespace holdfast {
 
 // clang-format off
 inline constexpr WarningKind kWarnDelayBeyondTtl = {
-    "delay_beyond_ttl", "0.4.0", true, true,
-    "The job will expire before it can run, because its ttl includes its delay. Give "
-    "the job a ttl that is longer than the delay."};
-inline constexpr WarningKind kWarnIdempotencyKeyIgnored = {
-    "idempotency_key_ignored", "0.4.0", false, true,
-    "Holdfast ignores the header Idempotency-Key, so a repeated call takes effect "
-    "again. Send the key as the field request_id."};
+    "delay_beyond_ttl", "0.4.0", true, true, true,
+    "The job would expire before it can run, because its ttl includes its delay. Give"
+    " the job a ttl that is longer than the delay."};
 inline constexpr WarningKind kWarnJobWithoutGroup = {
-    "job_without_group", "0.4.0", true, true,
+    "job_without_group", "0.4.0", true, true, false,
     "The queue is ordered by group, but the job has no group, so it can run beside or"
-    " before earlier jobs. Set its group. A follow-up does not inherit one."};
+    " before earlier jobs. Set its group. A queue whose name ends in .fifo requires "
+    "one."};
 inline constexpr WarningKind kWarnDelayedJobOvertaken = {
-    "delayed_job_overtaken", "0.4.0", true, true,
+    "delayed_job_overtaken", "0.4.0", true, true, false,
     "An earlier job of this ordered group was enqueued with a delay, so the new job "
     "will run before it. To keep the order, enqueue the earlier job without a delay, "
     "and snooze it in its handler."};
 inline constexpr WarningKind kWarnCleanupPending = {
-    "cleanup_pending", "0.4.0", true, true,
+    "cleanup_pending", "0.4.0", true, true, false,
     "An aborted workflow with this dedup key has not added its on_abort job yet, so "
     "that cleanup may undo the new job's work. Enqueue the new job from the cleanup, "
     "or let the cleanup undo only its own job's work."};
 inline constexpr WarningKind kWarnBuriedKeyTaken = {
-    "buried_key_taken", "0.5.0", true, true,
+    "buried_key_taken", "0.5.0", true, true, false,
     "A buried workflow had this dedup key. The new job takes it, and gets all further"
     " messages for that key. To continue the buried workflow instead, cancel the new "
     "job, and then kick the old one."};
-inline constexpr WarningKind kWarnDedupWindowEnded = {
-    "dedup_window_ended", "0.4.0", true, true,
-    "An earlier job with this dedup key still waits, but its window has ended, so "
-    "both will run. To keep one job, use the dedup scope done. If you want both, set "
-    "a dedup window."};
-inline constexpr WarningKind kWarnBatchSkipsDuplicate = {
-    "batch_skips_duplicate", "0.4.0", true, true,
-    "The job is a duplicate of one outside its batch, so the batch can send its "
-    "callbacks before that job has run. Make the batch strict."};
 inline constexpr WarningKind kWarnFollowUpDropped = {
-    "follow_up_dropped", "0.4.0", true, false,
-    "A follow-up has the dedup key of the job that added it, so it was dropped as a "
-    "duplicate, and the chain ends here. Give each follow-up a new key, or use the "
-    "dedup scope done."};
+    "follow_up_dropped", "0.4.0", true, false, false,
+    "A follow-up has the dedup key of the job that added it, and was dropped as a "
+    "duplicate. A job passes its key on only if it is done, and not to a follow-up "
+    "that joins its batch or is an identical copy without a delay. Give the follow-up"
+    " a new key."};
 inline constexpr WarningKind kWarnDuplicateOfCancelledJob = {
-    "duplicate_of_cancelled_job", "0.4.0", true, false,
-    "The job was dropped as a duplicate of a cancelled job, whose dedup key stays "
-    "taken until its window ends. Neither job will run. To reschedule a job, enqueue "
-    "it with on_repeat replace, or use the dedup scope done."};
-inline constexpr WarningKind kWarnDuplicateOfRemovedJob = {
-    "duplicate_of_removed_job", "0.4.0", true, false,
-    "The job was dropped as a duplicate of one that a purge, a bulk delete or a "
-    "cancelled batch may have removed. Its dedup key stays taken until its window "
-    "ends. To run removed jobs again, give them new keys, or use the dedup scope "
-    "done."};
-inline constexpr WarningKind kWarnJobRefused = {
-    "job_refused", "0.4.0", false, true,
-    "The queue has no room for at least one job. Without warnings=error, the HTTP "
-    "status is 200 although that job is not added. Enqueue it again when workers have"
-    " made room."};
-inline constexpr WarningKind kWarnRequestIdReused = {
-    "request_id_reused", "0.5.0", true, false,
-    "An earlier call had the same request_id and other content. This is the response "
-    "to that call, and the new content was ignored. Unless this is a retry, send the "
-    "call again with a new request_id."};
+    "duplicate_of_cancelled_job", "0.4.0", true, false, true,
+    "A job with this dedup key was cancelled or removed after it had started, so its "
+    "work may or may not be done. The new job would be dropped as its duplicate. To "
+    "run the new job, enqueue it with on_repeat replace, or with another key."};
 inline constexpr WarningKind kWarnBatchStaysFailed = {
-    "batch_stays_failed", "0.4.0", true, true,
+    "batch_stays_failed", "0.4.0", true, true, false,
     "The job's batch has already counted it as failed. Even if the job succeeds now, "
     "the batch stays failed and sends no on_success. If work waits for the batch's "
-    "success, start it yourself. A strict batch counts retries until it ends."};
+    "success, start it yourself. A batch counts retries only until it ends."};
 inline constexpr WarningKind kWarnKickDoublesJob = {
-    "kick_doubles_job", "0.4.0", true, false,
-    "Another job has taken the buried job's dedup key, so both will run. Messages for"
-    " that key reach only the other job. If one run is enough, cancel one of them."};
-inline constexpr WarningKind kWarnCancelBreaksOrder = {
-    "cancel_breaks_order", "0.4.0", true, true,
-    "The next job of the ordered group can start while the cancelled handler is still"
-    " running. Set the queue's cancel mode to wait (--cancel wait)."};
+    "kick_doubles_job", "0.4.0", true, false, true,
+    "Another job with the buried job's dedup key is waiting or running, so a kick "
+    "would do the work twice. If one run is enough, cancel one of them."};
 inline constexpr WarningKind kWarnDeadLettersElsewhere = {
-    "dead_letters_elsewhere", "0.4.0", true, false,
+    "dead_letters_elsewhere", "0.4.0", true, false, false,
     "This call does not include the failed jobs that have moved to the dead letter "
     "queue. List them there, or send them back with holdfast jobs move --to-origin."};
 inline constexpr WarningKind kWarnMoveBreaksOrder = {
-    "move_breaks_order", "0.4.0", true, true,
-    "The move leaves a group's delayed or buried job behind, so the moved jobs can "
-    "run before it. First move the delayed and buried jobs."};
-inline constexpr WarningKind kWarnTtlNotRetroactive = {
-    "ttl_not_retroactive", "0.4.0", true, true,
-    "The new ttl applies only to later jobs, and the waiting jobs will expire as "
-    "before. To change them too, set retroactive_ttl (--retroactive-ttl)."};
-inline constexpr WarningKind kWarnRetryWithoutBackoff = {
-    "retry_without_backoff", "0.4.0", true, true,
-    "The retry policy has no backoff, so a failing job will use up its attempts "
-    "within moments. Set backoff_min too, because a policy is replaced as a whole. To"
-    " retry at once, set it to 0."};
-inline constexpr WarningKind kWarnGroupStopWithDeadLetters = {
-    "group_stop_with_dead_letters", "0.4.0", true, true,
-    "The group failure mode stop has no effect on jobs that become dead letters: they"
-    " leave the queue, and their groups go on. Remove the dead letter queue, or use "
-    "the mode wait."};
-inline constexpr WarningKind kWarnRunsWithoutWait = {
-    "runs_without_wait", "0.4.0", true, true,
-    "With group runs alone, later jobs will overtake a job that waits for its retry. "
-    "Set the group failure mode to wait (--group-failure wait)."};
+    "move_breaks_order", "0.4.0", true, true, true,
+    "The move would leave a group's delayed or buried job behind, so the moved jobs "
+    "could run before it. First move the delayed and buried jobs."};
 inline constexpr WarningKind kWarnGroupLimitBreaksOrder = {
-    "group_limit_breaks_order", "0.4.0", true, true,
-    "The queue is ordered, but with this limit the group's jobs will run at the same "
-    "time and can finish in any order. Keep max_reserved at 1, or split the group "
+    "group_limit_breaks_order", "0.4.0", true, true, true,
+    "The queue is ordered, but with this limit the group's jobs would run at the same"
+    " time and could finish in any order. Keep max_reserved at 1, or split the group "
     "into several."};
 inline constexpr WarningKind kWarnZeroIsUnlimited = {
-    "zero_is_unlimited", "0.4.0", false, true,
+    "zero_is_unlimited", "0.4.0", false, true, true,
     "A limit of 0 means unlimited, so it stops nothing. If you mean that, write "
     "unlimited instead. To stop a group, pause it. To run a job only once, allow 1 "
     "attempt."};
 inline constexpr WarningKind kWarnOmittedSettingReset = {
-    "omitted_setting_reset", "0.4.0", false, true,
-    "The file leaves out a setting that the cluster has, so apply resets it. Check "
-    "that the file is complete. To keep the setting, add it. To reset it, write its "
-    "default or silence this warning."};
+    "omitted_setting_reset", "0.4.0", false, true, true,
+    "The file leaves out a setting that no earlier apply is known to have set, and "
+    "apply would reset it. To keep the setting, add it to the file. To reset it, "
+    "write its default."};
 inline constexpr WarningKind kWarnResizeRemovesRegion = {
-    "resize_removes_region", "0.4.0", false, true,
-    "The resize permanently removes voters that seem to belong to an unfinished "
+    "resize_removes_region", "0.4.0", false, true, true,
+    "The resize would permanently remove voters that seem to belong to an unfinished "
     "switch-over. Finish or reverse the switch-over first. To remove them, use "
     "holdfast cluster remove."};
-inline constexpr WarningKind kWarnQueueDeleteRemovesMore = {
-    "queue_delete_removes_more", "0.4.0", true, true,
-    "Deleting a queue also deletes its schedules, its subscribers and its batches' "
-    "callbacks. To delete only the jobs, purge the queue."};
-inline constexpr WarningKind kWarnResumeEndsPause = {
-    "resume_ends_pause", "0.4.0", true, false,
-    "The queue was both on hold and paused, and a resume ends both. If you only meant"
-    " to end the hold, pause the queue again."};
 inline constexpr WarningKind kWarnScheduleInOtherQueue = {
-    "schedule_in_other_queue", "0.4.0", true, true,
+    "schedule_in_other_queue", "0.4.0", true, true, false,
     "A schedule belongs to its queue, so this call adds a second one, and both will "
     "tick. If you meant to move the schedule, delete the old one. Otherwise, choose "
     "another name."};
 inline constexpr WarningKind kWarnScheduleHasTwin = {
-    "schedule_has_twin", "0.4.0", true, true,
+    "schedule_has_twin", "0.4.0", true, true, true,
     "Another schedule of this queue adds the same job at the same times, and both "
-    "will tick. If you meant to rename the schedule, delete the old one."};
+    "would tick. If you meant to rename the schedule, delete the old one."};
 inline constexpr WarningKind kWarnCronEitherDay = {
-    "cron_either_day", "0.4.0", true, true,
+    "cron_either_day", "0.4.0", true, true, true,
     "The expression limits both the date and the weekday. It ticks when either "
     "matches, but Spring and Celery require both. For the first Monday of a month, "
     "write * as the date and MON#1 as the weekday."};
 inline constexpr WarningKind kWarnCronWeekdayNumbers = {
-    "cron_weekday_numbers", "0.4.0", true, true,
+    "cron_weekday_numbers", "0.4.0", true, true, true,
     "The expression looks like Quartz's, where 1 is Sunday. Here 1 is Monday, so each"
     " job would run a day later. Write weekdays as names, such as MON-FRI."};
 inline constexpr WarningKind kWarnFilterIsPlainText = {
-    "filter_is_plain_text", "0.4.0", true, true,
-    "A filter compares plain text and has no operators, so this one will probably "
+    "filter_is_plain_text", "0.4.0", true, true, true,
+    "A filter compares plain text and has no operators, so this one would probably "
     "never match. For a prefix, use prefixes (--match-prefix). Give each attribute a "
     "separate match."};
 inline constexpr WarningKind kWarnWorkQueueBecomesTopic = {
-    "work_queue_becomes_topic", "0.4.0", true, true,
-    "The queue was a work queue. Its waiting and later jobs now go to its subscribers"
-    " instead of its workers. To undo this, run holdfast push off QUEUE, which says "
-    "how to get buried jobs back. If you meant it, set the label "
-    "holdfast:push:unmatched=drop to drop unmatched jobs."};
+    "work_queue_becomes_topic", "0.4.0", true, true, true,
+    "The queue has had a worker in the last hour. Its waiting and later jobs would go"
+    " to its subscribers instead. Subscribe to another queue, and have the producers "
+    "enqueue there."};
 inline constexpr WarningKind kWarnSubscriberRemoved = {
-    "subscriber_removed", "0.4.0", true, true,
-    "A subscriber that is replaced gets no further jobs, not even those that wait for"
-    " it. To add a subscriber, subscribe it under a new name (holdfast push "
-    "subscribe). To remove one, unsubscribe it."};
+    "subscriber_removed", "0.4.0", true, true, true,
+    "The change drops a subscriber or one of its headers. A dropped subscriber would "
+    "get no further jobs, not even those that wait for it. To add a subscriber, "
+    "subscribe it under a new name (holdfast push subscribe). To remove one, "
+    "unsubscribe it."};
 inline constexpr WarningKind kWarnFilterNarrowed = {
-    "filter_narrowed", "0.4.0", true, true,
-    "A subscriber has one filter, and the new one replaces the old one. List all "
-    "values in one call, or give each subscription a different name."};
+    "filter_narrowed", "0.4.0", true, true, true,
+    "A subscriber has one filter, and the new one would stop jobs that the old one "
+    "lets through. List all values in one call, or give each subscription a different"
+    " name."};
 inline constexpr WarningKind kWarnFilterRemoved = {
-    "filter_removed", "0.4.0", true, true,
-    "A subscriber that is set again without all of its filter gets more jobs. To keep"
-    " the filter, repeat it in each call."};
-inline constexpr WarningKind kWarnSubscribedTwice = {
-    "subscribed_twice", "0.4.0", true, true,
-    "Two subscribers have the same target, which will get each job that matches both "
-    "twice. Unsubscribe one of them, or give them filters that exclude each other."};
+    "filter_removed", "0.4.0", true, true, true,
+    "A subscriber that is set again without all of its filter would get more jobs. To"
+    " keep the filter, repeat it in each call."};
 inline constexpr WarningKind kWarnSecretShared = {
-    "secret_shared", "0.4.0", true, false,
-    "Receivers in different domains share one signing secret, so they can forge "
-    "requests to each other. Unless they trust each other, set secret_per_subscriber "
-    "(--push-secret-per-subscriber)."};
+    "secret_shared", "0.4.0", true, false, true,
+    "Receivers on different hosts would share one signing secret, so they could forge"
+    " requests to each other. Unless they trust each other, set secret_per_subscriber"
+    " (--push-secret-per-subscriber)."};
 inline constexpr WarningKind kWarnPushAddressNotAllowed = {
-    "push_address_not_allowed", "0.4.0", true, true,
+    "push_address_not_allowed", "0.4.0", true, true, false,
     "This node may not push to the subscriber's address, so its jobs will fail. Add "
     "the address to --push-allow on every node."};
 inline constexpr WarningKind kWarnCopyIgnoresSqsSettings = {
-    "copy_ignores_sqs_settings", "0.4.0", true, true,
-    "A topic's copies skip the SQS delay and deduplication of the queue that "
-    "subscribes. Set the delay or the dedup key when you enqueue to the topic."};
+    "copy_ignores_sqs_settings", "0.4.0", true, true, true,
+    "A FIFO queue subscribes to a standard topic, whose copies would lack the order "
+    "and the deduplication that it promises. Use a topic whose name ends in .fifo, or"
+    " subscribe a standard queue."};
 inline constexpr WarningKind kWarnIronAlertsIgnored = {
-    "iron_alerts_ignored", "0.4.0", true, false,
+    "iron_alerts_ignored", "0.4.0", true, false, false,
     "IronMQ's alerts are accepted, but never sent. Use the queue's alert age, or "
     "alert on the metrics."};
 inline constexpr WarningKind kWarnIronHeadersMissing = {
-    "iron_headers_missing", "0.4.0", true, false,
+    "iron_headers_missing", "0.4.0", true, false, false,
     "The queue has subscribers that were set through another protocol, so its pushes "
     "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
     "one call, or run holdfast queue set with --push-ironmq."};
 inline constexpr WarningKind kWarnSettledLate = {
-    "settled_late", "0.5.0", true, false,
+    "settled_late", "0.5.0", true, false, false,
     "A worker of the basic API settled a job after its lease had ended, so the job "
     "could have run twice. Keep the Reserve call open until its jobs are settled, and"
     " check that no proxy cuts it. If the job needs more time, raise max_run_seconds."};
-inline constexpr WarningKind kWarnWorkerOnTopic = {
-    "worker_on_topic", "0.4.0", true, true,
-    "The queue pushes its jobs, and a job that this worker takes reaches no "
-    "subscriber. Subscribe another queue to this one, and run the worker there."};
-inline constexpr WarningKind kWarnWorkerRetriesIgnored = {
-    "worker_retries_ignored", "0.4.0", true, true,
-    "The queue has its own retry policy, so the worker's max_attempts and backoff are"
-    " ignored. Set them on the queue, or remove its policy (--default-retry)."};
-inline constexpr WarningKind kWarnWorkerSkipsDeadLetters = {
-    "worker_skips_dead_letters", "0.4.0", true, true,
-    "A job that reaches the worker's max_attempts is buried, and does not go to the "
-    "dead letter queue. Set the limit on the queue instead (--max-attempts)."};
 inline constexpr WarningKind kWarnLeaseExpired = {
-    "lease_expired", "0.5.0", true, false,
-    "The call came after its lease had expired, so it did not change the job. The "
-    "expiry counts as a failure, and the job runs again until it has no attempts "
-    "left. Renew the lease with Touch while the job runs, or ask for a longer one."};
-inline constexpr WarningKind kWarnReleaseRepeatsJob = {
-    "release_repeats_job", "0.5.0", true, false,
-    "A release without a mode counts no failure, and the job keeps its place. So it "
-    "comes back at once, never runs out of attempts, and can block the jobs behind "
-    "it. If the job failed, set the mode RELEASE_MODE_FAIL. To run it later, set a "
-    "delay."};
+    "lease_expired", "0.5.0", true, false, false,
+    "The call came after its lease had expired, so it did not change the job. A late "
+    "Delete or Complete counts only until the job is handed out again. Renew the "
+    "lease with Touch while the job runs, or ask for a longer one."};
 inline constexpr WarningKind kWarnWorkerWithoutCredits = {
-    "worker_without_credits", "0.5.0", true, false,
+    "worker_without_credits", "0.5.0", true, false, false,
     "The Work stream has given no credits, so it gets no jobs. Set max_held_jobs in "
     "the subscription, or send add_credits."};
 inline constexpr WarningKind kWarnBulkRunsAlone = {
-    "bulk_runs_alone", "0.4.0", false, false,
+    "bulk_runs_alone", "0.4.0", false, false, false,
     "Jobs have only one attempt, so the handler for many jobs will get them one at a "
     "time. Otherwise, one bad job would bury the others. Allow more attempts, or use "
     "a handler for single jobs."};
 inline constexpr WarningKind kWarnBulkAttemptsUnknown = {
-    "bulk_attempts_unknown", "0.4.0", false, false,
+    "bulk_attempts_unknown", "0.4.0", false, false, false,
     "The worker may not read the retry policy. After a failed call it will run each "
     "job again alone, so a job can run more often than max_attempts allows. Give the "
     "worker's token the permission inspect."};
 inline constexpr WarningKind kWarnNoSignalHandler = {
-    "no_signal_handler", "0.4.0", false, false,
+    "no_signal_handler", "0.4.0", false, false, false,
     "Nothing in this process handles SIGTERM, so a deploy will kill its handlers in "
     "the middle of their jobs. Stop the worker when the signal arrives."};
 inline constexpr WarningKind kWarnWorkerOnAnotherLoop = {
-    "worker_on_another_loop", "0.4.0", false, false,
+    "worker_on_another_loop", "0.4.0", false, false, false,
     "The worker was started inside an event loop, but runs its async handlers on "
     "another, where the application's connections and pools fail. Use `async with "
     "worker`, or await worker.run_async()."};
 inline constexpr WarningKind kWarnStopSignalsPrograms = {
-    "stop_signals_programs", "0.4.0", false, false,
+    "stop_signals_programs", "0.4.0", false, false, false,
     "This worker runs other programs, and systemd will signal them too when it stops "
     "the service. If one then ends early and its handler returns, the unfinished job "
     "is deleted. Set KillMode=mixed in the service's unit."};
 inline constexpr WarningKind kWarnWorkLeftRunning = {
-    "work_left_running", "0.4.0", false, false,
+    "work_left_running", "0.4.0", false, false, false,
     "A handler ended while work that it had started was still running. The job counts"
     " as done, even if that work fails. Wait for the work in the handler."};
 inline constexpr WarningKind kWarnErrorSwallowed = {
-    "error_swallowed", "0.4.0", false, false,
+    "error_swallowed", "0.4.0", false, false, false,
     "A handler dropped a verdict that it had created, or middleware caught a "
     "handler's error. The job counts as done and will not be retried. Raise or return"
     " the verdict or error. To end the job on purpose, skip it."};
 inline constexpr WarningKind kWarnWaitForOwnWorker = {
-    "wait_for_own_worker", "0.4.0", false, false,
+    "wait_for_own_worker", "0.4.0", false, false, false,
     "A handler waits for a job in a queue of the same worker. If all handlers do "
     "that, none is free to run those jobs. Call the job as a child, or give its queue"
     " a separate worker."};
 inline constexpr WarningKind kWarnSnoozeAfterTimeout = {
-    "snooze_after_timeout", "0.4.0", false, false,
+    "snooze_after_timeout", "0.4.0", false, false, false,
     "A handler snoozed its job after the timeout. That counts no failure, so the job "
     "can repeat forever. Let the handler fail, or raise the timeout."};
 inline constexpr WarningKind kWarnSkipInBranch = {
-    "skip_in_branch", "0.4.0", false, false,
+    "skip_in_branch", "0.4.0", false, false, false,
     "One of several concurrent branches skipped, which completes the whole job. To "
     "end only that branch, return from it."};
 inline constexpr WarningKind kWarnPrefetchWithRate = {
-    "prefetch_with_rate", "0.4.0", false, false,
+    "prefetch_with_rate", "0.4.0", false, false, false,
     "A rate limit counts hand-outs, so prefetched jobs can start in bursts above the "
     "rate. Turn prefetch off for this queue."};
 inline constexpr WarningKind kWarnForkSharesConnection = {
-    "fork_shares_connection", "0.4.0", false, false,
+    "fork_shares_connection", "0.4.0", false, false, false,
     "The worker's child processes inherit an open database connection. If handlers "
     "use it, their queries and transactions will get mixed up. Close it before the "
     "worker starts, and connect in the handler."};
 inline constexpr WarningKind kWarnResultLost = {
-    "result_lost", "0.4.0", false, false,
+    "result_lost", "0.4.0", false, false, false,
     "The job is done, but its result could not be stored. Return a smaller value that"
     " can be encoded, such as a reference to the data."};
 inline constexpr WarningKind kWarnMapDataChanged = {
-    "map_data_changed", "0.4.0", false, false,
+    "map_data_changed", "0.4.0", false, false, false,
     "A named map has other items than in an earlier run. Items that were already sent"
     " keep their old data and results. Build the list in a step, or give the map a "
     "key that identifies each item."};
 inline constexpr WarningKind kWarnChildStartsOver = {
-    "child_starts_over", "0.4.0", false, false,
+    "child_starts_over", "0.4.0", false, false, false,
     "A kick has repeated a call with other data, so the new child runs the finished "
     "steps of the old one again. If the change is unintended, compute the call's data"
     " in a step."};
 inline constexpr WarningKind kWarnStepErrorClassUnknown = {
-    "step_error_class_unknown", "0.4.0", false, false,
+    "step_error_class_unknown", "0.4.0", false, false, false,
     "A replay cannot find the class of a step's error, so the handler may not catch "
     "it again. Register the class with the library. In Python, define it at the top "
     "level of a module."};
 inline constexpr WarningKind kWarnStepErrorNotRebuilt = {
-    "step_error_not_rebuilt", "0.4.0", false, false,
+    "step_error_not_rebuilt", "0.4.0", false, false, false,
     "A step's error is not stored, so that step runs again in each replay until it "
     "succeeds. Catch the error inside the step, and return a value that describes it."};
 inline constexpr WarningKind kWarnBranchOutOfStep = {
-    "branch_out_of_step", "0.4.0", false, false,
+    "branch_out_of_step", "0.4.0", false, false, false,
     "A goroutine or thread of a workflow went on after the suspension, or still "
     "waited when the handler returned. Its work can start late, and a replay can take"
     " another path. Wait for all branches, pass a suspension on before you handle "
     "other errors, keep slow work in steps, and race with first."};
 inline constexpr WarningKind kWarnReplayMayDiffer = {
-    "replay_may_differ", "0.4.0", false, false,
+    "replay_may_differ", "0.4.0", false, false, false,
     "A replay lacks the order in which goroutines or threads ended, and parts of some"
     " errors. A handler that depends on them can take another path, and do its work "
     "twice. Race with first instead of select or anyOf. Catch such an error inside "
     "its step, and return a value that describes it."};
 inline constexpr WarningKind kWarnWorkflowNeedsUpgrade = {
-    "workflow_needs_upgrade", "0.4.0", false, false,
+    "workflow_needs_upgrade", "0.4.0", false, false, false,
     "Below feature level 8, a workflow can repeat a failure that it has handled, and "
     "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
     "cluster upgrade`."};
 inline constexpr WarningKind kWarnRetryKeepsFailure = {
-    "retry_keeps_failure", "0.4.0", false, false,
+    "retry_keeps_failure", "0.4.0", false, false, false,
     "The handler has acted on a step's error, so the next attempt gets the same error"
     " without running that step. To run the step again, end the handler with a Retry "
     "that has the error as its cause."};
 inline constexpr WarningKind kWarnBranchOutsideStep = {
-    "branch_outside_step", "0.4.0", false, false,
+    "branch_outside_step", "0.4.0", false, false, false,
     "A branch was waiting for something outside a step when its job was suspended. It"
     " cannot continue until another branch wakes the job. In concurrent branches, "
     "await only steps and handles."};
 inline constexpr WarningKind kWarnCallStartsLate = {
-    "call_starts_late", "0.4.0", false, false,
+    "call_starts_late", "0.4.0", false, false, false,
     "Nothing awaits a call yet, and it follows the then, catch or finally of another "
     "call. It starts only after that other call has ended. To run both at once, await"
     " them with Promise.all. Otherwise, await the first one earlier."};
 inline constexpr WarningKind kWarnEnqueueOutsideStep = {
-    "enqueue_outside_step", "0.4.0", false, false,
+    "enqueue_outside_step", "0.4.0", false, false, false,
     "The handler enqueues a job outside a step and then waits, so each replay adds it"
     " again. Enqueue the job in a step, or make it a call or a follow-up."};
 inline constexpr WarningKind kWarnCallRepeated = {
-    "call_repeated", "0.4.0", false, false,
+    "call_repeated", "0.4.0", false, false, false,
     "After a failure, the handler has made a finished call again with the same data, "
     "so its child runs twice. A retry wrapper inside a handler does this. Retry in "
     "middleware, or with the job's retries. Give a name to a call that should repeat."};
 inline constexpr WarningKind kWarnReceiveStillWaiting = {
-    "receive_still_waiting", "0.4.0", false, false,
+    "receive_still_waiting", "0.4.0", false, false, false,
     "An earlier receive is still waiting, and will take the next message even if it "
     "has lost a race. Race a receive with job.first, give it a timeout, or cancel it."};
 inline constexpr WarningKind kWarnSendOutsideStep = {
-    "send_outside_step", "0.5.0", false, false,
+    "send_outside_step", "0.5.0", false, false, false,
     "The handler sends a message outside a step and then waits, so each replay sends "
     "it again. Send the message in a step, or give it a message id."};
 inline constexpr WarningKind kWarnReplayLeftPath = {
-    "replay_left_path", "0.5.0", false, false,
+    "replay_left_path", "0.5.0", false, false, false,
     "A replay has passed over a finished step or call, and has run another in its "
     "place. Both have taken effect. Read flags, clocks and databases inside a step. "
     "If a deployment has replaced the step, put the change under patched."};
 inline constexpr WarningKind kWarnPatchSkipped = {
-    "patch_skipped", "0.5.0", false, false,
+    "patch_skipped", "0.5.0", false, false, false,
     "The job has entered a patch that this code does not reach, so it waits for "
     "another worker. After an hour, it is buried. Finish the deployment. Put a new "
     "step that precedes a patch under a patch too."};
 inline constexpr WarningKind kWarnStepsNearLimit = {
-    "steps_near_limit", "0.5.0", true, false,
+    "steps_near_limit", "0.5.0", true, false, false,
     "A workflow that receives messages has used half of the room for its steps. At "
     "three quarters, its senders get TOO_MANY_MESSAGES. Restart the job after each "
     "round."};
 inline constexpr WarningKind kWarnRuntimeProbeFailed = {
-    "runtime_probe_failed", "0.5.0", false, false,
+    "runtime_probe_failed", "0.5.0", false, false, false,
     "The library cannot inspect this version of its runtime or framework. In case of "
     "doubt, it keeps the work and repeats no step whose failure may have been "
     "handled. Upgrade the library, and report the versions if the warning stays."};
 inline constexpr WarningKind kWarnMessagesUnread = {
-    "messages_unread", "0.4.0", true, false,
+    "messages_unread", "0.4.0", true, false, false,
     "A handler has returned with unread messages, which are dropped with its job. If "
     "every message counts, send it with or_enqueue, and let the handler receive its "
     "name."};
 inline constexpr WarningKind kWarnOnAbortReplaced = {
-    "on_abort_replaced", "0.4.0", false, false,
+    "on_abort_replaced", "0.4.0", false, false, false,
     "A job has only one cleanup, so the earlier one will not run. Let each new "
     "cleanup also undo the work of the earlier ones."};
 inline constexpr WarningKind kWarnSuspensionSkipsFinally = {
-    "suspension_skips_finally", "0.4.0", false, false,
+    "suspension_skips_finally", "0.4.0", false, false, false,
     "In Node.js, a suspension skips `finally` blocks, so a suspended run may still "
     "hold a lock or a connection that this handler needs. Release it with job.defer, "
     "or hold it only inside a step."};
 inline constexpr WarningKind kWarnTinyDuration = {
-    "tiny_duration", "0.4.0", false, true,
+    "tiny_duration", "0.4.0", false, true, false,
     "The duration is so short that the number was probably meant as seconds. Write it"
     " with a unit."};
 inline constexpr WarningKind kWarnFieldNotEncoded = {
-    "field_not_encoded", "0.4.0", false, true,
+    "field_not_encoded", "0.4.0", false, true, false,
     "A field of the job's data has no JSON form, so the worker will not receive its "
     "contents. Exclude the field from JSON, or give it a type that can be encoded."};
 inline constexpr WarningKind kWarnLargeNumberAsText = {
-    "large_number_as_text", "0.4.0", false, false,
+    "large_number_as_text", "0.4.0", false, false, false,
     "The data has an integer that is too large for a JavaScript number, so "
     "JSON.stringify writes its digits as a string. To pass the data on unchanged, use"
     " the job's body."};
 inline constexpr WarningKind kWarnMissingProperty = {
-    "missing_property", "0.4.0", false, false,
+    "missing_property", "0.4.0", false, false, false,
     "The job's data lacks a property, so the handler receives 0 or false for it. Send"
     " the property, or declare it with a type that can be null."};
 inline constexpr WarningKind kWarnEnqueueOutsideTransaction = {
-    "enqueue_outside_transaction", "0.4.0", false, true,
+    "enqueue_outside_transaction", "0.4.0", false, true, false,
     "This enqueue is not part of the open transaction, so its job can run before the "
     "commit or after a rollback. Enqueue through the outbox."};
 inline constexpr WarningKind kWarnPendingUndecided = {
-    "pending_undecided", "0.4.0", false, false,
+    "pending_undecided", "0.4.0", false, false, false,
     "A pending job was neither released nor cancelled, so it will run, also after a "
     "rollback. Cancel the job when its transaction rolls back."};
 inline constexpr WarningKind kWarnPendingUnsupported = {
-    "pending_unsupported", "0.4.0", false, true,
+    "pending_unsupported", "0.4.0", false, true, false,
     "The cluster is below feature level 8, so a job that is enqueued in a transaction"
     " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
     "upgrade`, or use the outbox."};
 inline constexpr WarningKind kWarnResultPolledInTransaction = {
-    "result_polled_in_transaction", "0.4.0", false, true,
+    "result_polled_in_transaction", "0.4.0", false, true, false,
     "A transaction is polling the result of its own task, so the task will run before"
     " the commit, and a rollback will not cancel it. Wait for the result after the "
     "commit, or decorate the task with @enqueue_at_once."};
 inline constexpr WarningKind kWarnStepRolledBack = {
-    "step_rolled_back", "0.4.0", false, false,
+    "step_rolled_back", "0.4.0", false, false, false,
     "A step's transaction did not commit, so the next run repeats the step, including"
     " its effects outside the database. Keep such effects and database writes in "
     "separate steps."};
 inline constexpr WarningKind kWarnStepTransactionUnclear = {
-    "step_transaction_unclear", "0.4.0", false, false,
+    "step_transaction_unclear", "0.4.0", false, false, false,
     "The library cannot tell whether a rollback undoes a step. If the step is stored,"
     " its writes may be lost. Otherwise its other effects may repeat. Begin and end "
     "the transaction inside the step."};
 inline constexpr WarningKind kWarnOutboxOutsideTransaction = {
-    "outbox_outside_transaction", "0.4.0", false, true,
+    "outbox_outside_transaction", "0.4.0", false, true, false,
     "This object writes the outbox row on its own connection, so the job survives a "
     "rollback. Pass the argument of the transaction's callback."};
 
 inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnDelayBeyondTtl,
-    &kWarnIdempotencyKeyIgnored,
     &kWarnJobWithoutGroup,
     &kWarnDelayedJobOvertaken,
     &kWarnCleanupPending,
     &kWarnBuriedKeyTaken,
-    &kWarnDedupWindowEnded,
-    &kWarnBatchSkipsDuplicate,
     &kWarnFollowUpDropped,
     &kWarnDuplicateOfCancelledJob,
-    &kWarnDuplicateOfRemovedJob,
-    &kWarnJobRefused,
-    &kWarnRequestIdReused,
     &kWarnBatchStaysFailed,
     &kWarnKickDoublesJob,
-    &kWarnCancelBreaksOrder,
     &kWarnDeadLettersElsewhere,
     &kWarnMoveBreaksOrder,
-    &kWarnTtlNotRetroactive,
-    &kWarnRetryWithoutBackoff,
-    &kWarnGroupStopWithDeadLetters,
-    &kWarnRunsWithoutWait,
     &kWarnGroupLimitBreaksOrder,
     &kWarnZeroIsUnlimited,
     &kWarnOmittedSettingReset,
     &kWarnResizeRemovesRegion,
-    &kWarnQueueDeleteRemovesMore,
-    &kWarnResumeEndsPause,
     &kWarnScheduleInOtherQueue,
     &kWarnScheduleHasTwin,
     &kWarnCronEitherDay,
@@ -486,18 +396,13 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnSubscriberRemoved,
     &kWarnFilterNarrowed,
     &kWarnFilterRemoved,
-    &kWarnSubscribedTwice,
     &kWarnSecretShared,
     &kWarnPushAddressNotAllowed,
     &kWarnCopyIgnoresSqsSettings,
     &kWarnIronAlertsIgnored,
     &kWarnIronHeadersMissing,
     &kWarnSettledLate,
-    &kWarnWorkerOnTopic,
-    &kWarnWorkerRetriesIgnored,
-    &kWarnWorkerSkipsDeadLetters,
     &kWarnLeaseExpired,
-    &kWarnReleaseRepeatsJob,
     &kWarnWorkerWithoutCredits,
     &kWarnBulkRunsAlone,
     &kWarnBulkAttemptsUnknown,

@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "queue/commands/key_owners.h"
+#include "queue/model/naming_keys.h"
 #include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/dedup_table.h"
@@ -28,13 +29,31 @@ std::string DisplacedKeyOf(const Job& job, const MachineParts& machine) {
   return held.starts_with(kParkedKeyMark) ? std::string(SpecOfParkedKey(held).dedup_key) : "";
 }
 
+std::string KeyOfBuried(const QueueState& queue, const Job& job) {
+  if (!HoldsKey(job) || IsChild(job)) return {};
+  const std::string& held = queue.dedup->At(KeyPlaceOf(job.id)).first;
+  if (held.starts_with(kParkedKeyMark)) return std::string(SpecOfParkedKey(held).dedup_key);
+  return held.starts_with(kAliasMark) ? held.substr(kAliasPrefixBytes) : held;
+}
+
+const JobNode* FindRival(const QueueState& queue, const Job& job, const MachineParts& machine,
+                         Needs* needs) {
+  const std::string key = KeyOfBuried(queue, job);
+  return key.empty() ? nullptr : FindActiveJobOfKey(queue, key, job.id, machine, needs);
+}
+
 void RegainKey(JobId id, MachineParts* machine) {
   JobNode* const node = machine->tables.jobs.Find(id);
   const std::string key = node == nullptr ? "" : DisplacedKeyOf(node->job, *machine);
   if (key.empty() || MutantIs(Mutant::kKickLeavesKeyParked)) return;
   QueueState* const queue = machine->tables.queues.FindOwner(node->job);
   const JobSpec spec = SpecOfDisplacedKey(key);
-  FindKeyOwner(queue, spec, Joins::kNoBatch, machine);  // frees a key that has ended
+  // This frees a key that has ended.
+  JobNode* const holder = FindKeyOwner(queue, spec, Joins::kNoBatch, machine).yields;
+  if (holder != nullptr && IsBuriedWithKey(holder->job) && !KeepsKeyForCleanup(holder->job) &&
+      machine->globals.level() >= kLevelOfLiveKeys) {
+    ParkKey(queue, holder, machine);
+  }
   if (queue->dedup->Find(key) != nullptr) return;
   machine->lifecycle.ChangeInPlace(queue, node, [&] {
     machine->dedups.Remove(queue, KeyPlaceOf(id));

@@ -1,4 +1,5 @@
-// The unique key of a buried workflow, from kLevelOfKeptKeys on.
+// The unique key of a buried job. A workflow keeps it from kLevelOfKeptKeys on, and any other job
+// with DedupScope::kDone from kLevelOfLiveKeys on.
 //
 // The job keeps its key, so messages still reach it. The key stops no enqueue, though, because the
 // duplicate might never run. A new job takes it, and the buried one then holds a ParkedKey
@@ -22,6 +23,15 @@ void ParkKey(QueueState* queue, JobNode* node, MachineParts* machine);
 // The key that a newer job has taken from this one. Empty: none.
 std::string DisplacedKeyOf(const Job& job, const MachineParts& machine);
 
+// The key that the job holds, is named by, or has lost to a newer job. Empty for a child, and if
+// there is none. REQUIRES: the job is in `queue`.
+std::string KeyOfBuried(const QueueState& queue, const Job& job);
+
+// A *rival* has the key of a buried job, and waits or runs. Kicking that job would double the work.
+// The result is nullptr if there is none, and may be so if this adds missing rows to `needs`.
+const JobNode* FindRival(const QueueState& queue, const Job& job, const MachineParts& machine,
+                         Needs* needs);
+
 // The spec with which a kicked job asks for that key. It points into `key`.
 inline JobSpec SpecOfDisplacedKey(const std::string& key) {
   JobSpec spec;
@@ -30,8 +40,9 @@ inline JobSpec SpecOfDisplacedKey(const std::string& key) {
   return spec;
 }
 
-// Gives a kicked job its displaced key, if that is free. It may end other jobs, as an enqueue may.
-// REQUIRES: the rows of NeedKeyOwner and FindEndedKeyHolder are loaded for that spec.
+// Gives a kicked job its displaced key, if that is free. From kLevelOfLiveKeys on, it also takes
+// the key from a buried job without a cleanup. It may end other jobs, as an enqueue may. REQUIRES:
+// the rows of NeedKeyOwner and FindEndedKeyHolder are loaded for that spec.
 void RegainKey(JobId id, MachineParts* machine);
 
 }  // namespace holdfast

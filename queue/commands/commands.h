@@ -115,10 +115,20 @@ struct EnqueueTerms {
   Caps caps = Caps::kAll;
   Kinship kin = {};  // of a child, whose parent is that in its key
   bool awaits_descendants = false;
+  Rejections guards = {};
 };
 // One new job.
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms = {});
+// A job that no guard can stop, because its sender has moved on. From kLevelOfGuards on, it begins
+// buried and without its key if its delay outlasts its ttl, unless it is a child or a retry.
+ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                             const EnqueueTerms& terms = {});
+// The job begins buried, with a failure record that says why. It has no dedup key, so it cannot
+// replace or stop one that could run.
+ItemOutcome EnqueueBuried(QueueState* queue, JobSpec spec, const FailureText& why,
+                          MachineParts* machine, const EnqueueTerms& terms);
+
 // What EnqueueOne would do about the job's dedup key. A lease that has ended counts as running
 // until it is collected. In key_owners.cc.
 struct KeyForecast {
@@ -134,17 +144,26 @@ OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueS
 // For a lease of `node` that FindLease has found invalid: kOk if it is late (LeaseRule). This
 // brings the job up to date, so `node` may be gone after any other code.
 OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// The same for DeleteCommand::accepts_lapsed.
+OutcomeCode CheckLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// The worker reports after the end of its lease that the job is not done, so a delete with this
+// token must no longer finish it. `node` may be gone afterwards.
+void DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine);
 // Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
 // kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
 // Follow-ups for the queue `exempt` need no room.
 OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine,
                            std::string_view exempt = {});
+// True if the purge cancels the queue's reserved jobs one by one.
+bool CancelsReservedJobs(const PurgeQueueCommand& command, const QueueState& queue);
+
 // The state that a kick takes jobs from.
 JobState KickedState(const KickCommand& command, const QueueState& queue);
-// Asks for the jobs that the kick takes or skips.
-void NeedKicked(const KickCommand& command, const QueueState& queue, const MachineParts& machine,
-                Needs* needs);
+// Asks for the jobs that the kick takes or skips. Returns those that it takes, if `needs` stays
+// empty.
+std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue,
+                                 const MachineParts& machine, Needs* needs);
 
 }  // namespace holdfast
 

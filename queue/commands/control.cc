@@ -22,6 +22,18 @@ void FillAllBuckets(Queues* queues) {
   }
 }
 
+// Returns how many of them had not been cancelled before.
+uint64_t CancelReservedJobs(QueueState* queue, MachineParts* machine) {
+  CHECK(queue->reserved.Has(queue->reserved.total()));
+  std::vector<JobNode*> running;
+  for (const SetKey& place : queue->reserved.tree()) {
+    JobNode* const node = machine->tables.jobs.FindAt(place);
+    if (!node->job.is_cancelled) running.push_back(node);
+  }
+  for (JobNode* const node : running) machine->lifecycle.Cancel(queue, node, 0);
+  return running.size();
+}
+
 GroupOverrides MergeOverrides(GroupOverrides own, const UpdateGroupCommand& command, LogTime now) {
   const GroupOverrides& wanted = command.overrides;
   if ((command.fields & kOverrideMaxReserved) != 0) own.max_reserved = wanted.max_reserved;
@@ -47,10 +59,13 @@ Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
                           : queues.Find(command.queue);
   if (queue == nullptr) return Refused(code);
   queues.MarkChanged(queue);
-  ++queue->record.total_pauses;
-  queue->record.pause = command.duration;
+  const bool keeps_pause = command.ends_only_holds && command.duration == LogDuration();
+  if (!keeps_pause) {
+    ++queue->record.total_pauses;
+    queue->record.pause = command.duration;
+  }
   if (command.duration == LogDuration()) {
-    EndPause(&queue->record);
+    if (!keeps_pause) EndPause(&queue->record);
     queue->record.held_until = LogTime();
     if (queue->groups != nullptr) machine->groups.EndHolds(queue);
     queues.Wake(queue);
@@ -79,6 +94,11 @@ Outcome Execute(const UpdateGroupCommand& command, MachineParts* machine) {
   const GroupOverrides before = node == nullptr ? GroupOverrides() : *node->record.state.overrides;
   const GroupOverrides after = MergeOverrides(before, command, machine->now());
   if (after == before) return Outcome();
+  if (command.keeps_order && after.max_reserved != before.max_reserved &&
+      after.max_reserved.value_or(1) != 1 && queue != nullptr &&
+      IsOrderedByLimit(queue->record.options)) {
+    return Refused(OutcomeCode::kQueueChanged);
+  }
   JobId unused_id;
   if (before.fields() == 0) {
     if ((has_groups ? queue->record.groups->overridden.groups : 0) >= command.groups_max) {
@@ -96,6 +116,12 @@ Outcome Execute(const UpdateGroupCommand& command, MachineParts* machine) {
   return Outcome();
 }
 
+bool CancelsReservedJobs(const PurgeQueueCommand& command, const QueueState& queue) {
+  return command.awaits_leases &&
+         (command.states & 1 << static_cast<int>(JobState::kReserved)) != 0 &&
+         CancelsMayAwaitLeases(queue.record.options);
+}
+
 Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
   const bool knows_records = machine->globals.level() >= kLevelOfHistory;
   if (command.states >= (knows_records ? 2 * kPurgeFinished : kPurgeFinished)) {
@@ -103,10 +129,14 @@ Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
   }
   QueueState* queue = machine->tables.queues.Find(command.queue);
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
+  const bool cancels = CancelsReservedJobs(command, *queue);
+  if (cancels && queue->reserved.total() > kPurgedLeasesMax) return Refused(OutcomeCode::kReserved);
   Outcome outcome;
+  if (cancels) outcome.number.AddJobs(CancelReservedJobs(queue, machine));
   for (int index = 0; index < kJobStates; ++index) {
     if ((command.states & (1u << index)) == 0) continue;
     const JobState state = static_cast<JobState>(index);
+    if (cancels && state == JobState::kReserved) continue;
     outcome.number.AddJobs(queue->jobs_in(state));
     machine->lifecycle.EndAll(queue, state);
   }

@@ -53,24 +53,13 @@ ItemOutcome DropMember(BatchNode* batch, MemberEnd end, MachineParts* machine) {
   return item;
 }
 
-// The job has no dedup key there, so it cannot replace one that could run.
-ItemOutcome ArriveOversized(QueueState* queue, JobSpec spec, EnqueueTerms terms,
+ItemOutcome ArriveOversized(QueueState* queue, const JobSpec& spec, EnqueueTerms terms,
                             MachineParts* machine) {
-  spec.buried = true;
-  spec.dedup_key = {};
   terms.caps = Caps::kJobsOnly;
-  const ItemOutcome item = EnqueueOne(queue, spec, machine, terms);
-  if (item.code != OutcomeCode::kOk) return item;
   const std::string message = "the job has " + std::to_string(spec.payload_size_bytes) +
                               " bytes, but its queue's max_bytes is " +
                               std::to_string(queue->record.options.max_bytes);
-  JobNode* const node = machine->tables.jobs.Find(item.job);
-  machine->lifecycle.ChangeInPlace(queue, node, [&] {
-    machine->lifecycle.RecordFailure(queue, &node->job, FailureCause::kBuried,
-                                     {.type = "JobTooLarge", .message = message});
-  });
-  ++queue->record.total_buried;
-  return item;
+  return EnqueueBuried(queue, spec, {.type = "JobTooLarge", .message = message}, machine, terms);
 }
 
 bool MustLeaveWithStatuses(const QueueState& queue, const Job& letter,
@@ -183,7 +172,7 @@ ItemOutcome Arrive(const AddressedJob& job, const EnqueueTerms& terms, MachinePa
   EnqueueTerms own = terms;
   if (own.caps == Caps::kAll && !MutantIs(Mutant::kFullGroupBlocksLane))
     own.caps = Caps::kQueueOnly;
-  item = EnqueueOne(queue, job.spec, machine, own);
+  item = EnqueueUnguarded(queue, job.spec, machine, own);
   if (item.code == OutcomeCode::kInOtherBatch) {
     item = DropMember(terms.batch, MemberEnd::kFailed, machine);
   } else if (item.code == OutcomeCode::kQueueFullBytes &&

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/mutant.h"
 #include "base/string_hash.h"
+#include "queue/commands/admission.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/edit.h"
 #include "queue/commands/key_owners.h"
@@ -112,14 +113,16 @@ void JoinBatch(BatchNode* batch, Job* job, MachineParts* machine) {
 // A strict batch takes the job that a duplicate stands for. False if another batch has it.
 bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineParts* machine) {
   Job& job = node->job;
-  const BatchNode* const earlier = machine->tables.FindBatchOf(job);
-  const bool is_taken = earlier != nullptr && earlier->row.state < BatchState::kEnded &&
-                        (IsBatchMember(job) || IsAwaitedByBatch(job));
-  if (earlier == batch || MutantIs(Mutant::kDuplicateNotAdopted)) return true;
-  if (is_taken) return false;
+  if (machine->tables.FindBatchOf(job) == batch || MutantIs(Mutant::kDuplicateNotAdopted)) {
+    return true;
+  }
+  if (IsInRunningBatch(job, machine->tables)) return false;
   machine->lifecycle.ChangeInPlace(queue, node, [&] {
     machine->tables.batches.Leave(&job, MemberEnd::kFailed, machine->now());
     machine->tables.batches.Add(batch, &job);
+    if (batch->row.is_strict_by_default && job.tie == BatchTie::kPending) {
+      machine->tables.batches.Retie(&job, BatchTie::kStopping, machine->now());
+    }
   });
   return true;
 }
@@ -152,18 +155,26 @@ bool IsQueueFull(OutcomeCode code) {
   return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
 }
 
+// The jobs of a whole enqueue have been admitted together, so none can be refused any more.
+EnqueueTerms TermsOfCommand(BatchNode* batch, const MachineParts& machine) {
+  if (machine.rejects.is_whole) return {.batch = batch, .caps = Caps::kNone};
+  return {.batch = batch, .guards = machine.rejects};
+}
+
 Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* batch,
                    MachineParts* machine) {
   Outcome outcome;
   outcome.items.reserve(command.jobs.size());
   absl::flat_hash_map<std::string_view, ItemOutcome, StringHash, StringEqual> full_groups;
+  const EnqueueTerms terms = TermsOfCommand(batch, *machine);
   for (const JobSpec& spec : command.jobs) {
     // A replace can make room in a group, but no job of a series may overtake a refused one.
     if (!full_groups.empty() && full_groups.contains(spec.group)) {
       outcome.items.push_back(full_groups[spec.group]);
       continue;
     }
-    outcome.items.push_back(EnqueueOne(queue, spec, machine, {.batch = batch}));
+    outcome.items.push_back(machine->in_series ? EnqueueUnguarded(queue, spec, machine, terms)
+                                               : EnqueueOne(queue, spec, machine, terms));
     if (machine->in_series && outcome.items.back().code == OutcomeCode::kGroupFull) {
       full_groups[spec.group] = outcome.items.back();
     }
@@ -184,7 +195,12 @@ ItemOutcome EnqueueOnePending(QueueState* queue, const JobSpec& spec, const Pend
   const bool is_valid = IsValidSpec(spec) && !spec.buried && !spec.past.has_value();
   ItemOutcome item;
   item.code = OutcomeCode::kInvalidArgument;
-  if (!is_valid || !AdmitJob(*queue, spec, nullptr, Caps::kAll, &item)) return item;
+  if (!is_valid) return item;
+  const EnqueueTerms limits = TermsOfCommand(nullptr, *machine);
+  if (const auto cause = GuardOfNewJob(queue->record, spec, limits.guards)) {
+    return GuardedItem(*cause);
+  }
+  if (!AdmitJob(*queue, spec, nullptr, limits.caps, &item)) return item;
   const LogTime now = machine->now();
   Job job = NewJob(queue->record, spec, machine->globals.DrawJobId(), now);
   job.has_own_ttl = spec.ttl != LogDuration();
@@ -209,6 +225,7 @@ Outcome EnqueueAllPending(const EnqueueCommand& command, MachineParts* machine) 
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Outcome outcome;
+  if (auto refusal = RefuseWhole(command, nullptr, machine)) return *std::move(refusal);
   QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
   if (queue == nullptr) return outcome;
   for (const JobSpec& spec : command.jobs) {
@@ -259,6 +276,8 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
   const uint64_t growth = batch == nullptr ? BatchTable::BytesOf(row) + GrowthOf(row, change)
                                            : GrowthOf(batch->row, change);
   if (!batches.HasRoom(command.queue, growth)) return Refused(OutcomeCode::kTooManyBatches);
+  if (auto refusal = RefuseWhole(command, batch, machine)) return *std::move(refusal);
+  row.is_strict = row.is_strict_by_default = machine->globals.level() >= kLevelOfStrictBatches;
   QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
   if (queue == nullptr) return outcome;
   if (batch == nullptr)
@@ -293,7 +312,7 @@ GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  const auto& [batch, arrival, caps, kin, awaits_descendants] = terms;
+  const auto& [batch, arrival, caps, kin, awaits_descendants, guards] = terms;
   ItemOutcome item;
   if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;
@@ -303,8 +322,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
                              ? KeyOwner()
                              : FindKeyOwner(queue, spec, Joins{IsStrict(batch)}, machine);
   if (owner.id != JobId() && !owner.is_replaced) {
+    if (const auto cause = GuardOfRepeat(spec, owner, guards)) return GuardedItem(*cause, owner.id);
     return EnqueueRepeat(queue, spec, owner, batch, machine);
   }
+  if (const auto cause = GuardOfNewJob(queue->record, spec, guards)) return GuardedItem(*cause);
   if (!AdmitJob(*queue, spec, owner.node, caps, &item)) return item;
   JobId id;
   if (!ChooseId(spec, &machine->globals, &id)) {
@@ -346,6 +367,34 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   return item;
 }
 
+ItemOutcome EnqueueBuried(QueueState* queue, JobSpec spec, const FailureText& why,
+                          MachineParts* machine, const EnqueueTerms& terms) {
+  spec.buried = true;
+  spec.dedup_key = {};
+  const ItemOutcome item = EnqueueOne(queue, spec, machine, terms);
+  if (item.code != OutcomeCode::kOk) return item;
+  JobNode* const node = machine->tables.jobs.Find(item.job);
+  machine->lifecycle.ChangeInPlace(queue, node, [&] {
+    machine->lifecycle.RecordFailure(queue, &node->job, FailureCause::kBuried, why);
+  });
+  ++queue->record.total_buried;
+  return item;
+}
+
+ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                             const EnqueueTerms& terms) {
+  const bool is_retry = terms.arrival != nullptr && terms.arrival->is_retry;
+  if (!ExpiresBeforeDue(spec, queue->record) || !terms.kin.empty() || is_retry ||
+      machine->globals.level() < kLevelOfGuards) {
+    return EnqueueOne(queue, spec, machine, terms);
+  }
+  constexpr FailureText kWhy = {
+      .type = "DelayBeyondTtl",
+      .message =
+          "the job would have expired before it was due, because its ttl includes its delay"};
+  return EnqueueBuried(queue, spec, kWhy, machine, terms);
+}
+
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.jobs.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
   if (HasQueueChanged(command.queue, command.revision, machine->tables.queues) &&
@@ -361,6 +410,7 @@ Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
   // It only uses up its number, so it must not bring a deleted queue back.
   if (machine->in_series && command.jobs.empty()) return {};
+  if (auto refusal = RefuseWhole(command, nullptr, machine)) return *std::move(refusal);
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
   return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, machine);

@@ -14,6 +14,7 @@
 #include "queue/commands/children.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/departures.h"
+#include "queue/commands/key_owners.h"
 #include "queue/commands/messages.h"
 #include "queue/model/history.h"
 #include "queue/model/job_note.h"
@@ -25,12 +26,15 @@ namespace {
 Outcome EndHeldLease(const CompleteCommand& command, MachineParts* machine) {
   const LeaseRefs leases = {command.held};
   if (command.mode == CompleteMode::kDelete) {
-    DeleteCommand done = {.leases = leases, .worker = command.worker};
+    DeleteCommand done = {.leases = leases, .worker = command.worker, .accepts_lapsed = true};
     if (command.result.kind != ResultKind::kNone) done.results.push_back(command.result);
     return Execute(done, machine);
   }
   if (command.mode == CompleteMode::kBury) {
-    return Execute(BuryCommand{.leases = leases, .priority = {}, .failure = command.failure},
+    return Execute(BuryCommand{.leases = leases,
+                               .priority = {},
+                               .failure = command.failure,
+                               .is_exhausted = command.is_exhausted},
                    machine);
   }
   return Execute(ReleaseCommand{.leases = leases,
@@ -39,6 +43,19 @@ Outcome EndHeldLease(const CompleteCommand& command, MachineParts* machine) {
                                 .delay = command.delay,
                                 .failure = command.failure},
                  machine);
+}
+
+// For a lease of `node` that FindLease has found invalid. The job may be gone unless this is kOk.
+OutcomeCode CheckLateComplete(const CompleteCommand& command, JobNode* node,
+                              MachineParts* machine) {
+  if (machine->globals.level() < kLevelOfLapsedLeases) return OutcomeCode::kLeaseInvalid;
+  if (command.mode == CompleteMode::kDelete && !MayMissMessages(command, node->job)) {
+    return CheckLapsedLease(command.held.token, node, machine);
+  }
+  if (command.mode == CompleteMode::kFail || command.mode == CompleteMode::kBury) {
+    DisownLapsedLease(command.held.token, node, machine);
+  }
+  return OutcomeCode::kLeaseInvalid;
 }
 
 // The answer to a Complete whose lease is not valid.
@@ -92,9 +109,10 @@ void ListFollowUpsInRecord(JobId id, JobNote note, MachineParts* machine) {
   machine->lifecycle.PlanTrim(machine->tables.queues.Find(OwnerNameOf(history->record)));
 }
 
-// REQUIRES: the lease is valid, and the follow-ups may be added.
-Outcome CompleteHeld(const CompleteCommand& command, const QueueRecord& queue, const Job& job,
+// REQUIRES: the lease is valid or has lapsed, and the follow-ups may be added.
+Outcome CompleteHeld(const CompleteCommand& command, QueueState* source, const Job job,
                      BatchNode* batch, MachineParts* machine) {
+  const QueueRecord& queue = source->record;
   const JobId id = job.id;
   std::optional<JobNote> note;
   if (command.mode == CompleteMode::kDelete && !command.follow_ups.empty() &&
@@ -104,6 +122,9 @@ Outcome CompleteHeld(const CompleteCommand& command, const QueueRecord& queue, c
   }
   const bool own_jobs_pass =
       machine->globals.level() >= kLevelOfDraining && !machine->outbox.HasRoom(queue.name);
+  const bool passes_key = command.mode == CompleteMode::kDelete && IsNamedByKey(job) &&
+                          machine->globals.level() >= kLevelOfLiveKeys;
+  const uint64_t content = passes_key ? source->dedup->At(KeyPlaceOf(id)).second.note.content : 0;
   // The job ends first, so that a follow-up can have its room and its unique key. Its batch must
   // not end in between.
   BatchTable& batches = machine->tables.batches;
@@ -111,6 +132,9 @@ Outcome CompleteHeld(const CompleteCommand& command, const QueueRecord& queue, c
   Outcome outcome = EndHeldLease(command, machine);
   for (const AddressedJob& next : command.follow_ups) {
     BatchNode* const joins = next.joins_batch ? batch : nullptr;
+    if (passes_key && joins == nullptr && next.queue == queue.name) {
+      PassKeyToFollowUp(source, job, content, next.spec, machine);
+    }
     const bool passes = (own_jobs_pass && next.queue == queue.name) ||
                         (MutantIs(Mutant::kAllFollowUpsPassCap) &&
                          machine->tables.queues.Find(next.queue) != nullptr);
@@ -160,7 +184,7 @@ Outcome EndRun(const CompleteCommand& command, OutcomeCode room, QueueState* que
   const bool drops_messages = command.mode == CompleteMode::kDelete && command.unread.has_value() &&
                               node->job.flow.unread_messages != 0 &&
                               machine->globals.level() >= kLevelOfSuccessors;
-  Outcome outcome = CompleteHeld(command, queue->record, node->job, batch, machine);
+  Outcome outcome = CompleteHeld(command, queue, node->job, batch, machine);
   if (successor.has_value()) {
     outcome.items.push_back(StartSuccessor(*successor, command.held.job, queue, machine));
   }
@@ -196,7 +220,8 @@ Outcome Execute(const CompleteCommand& command, MachineParts* machine) {
   }
   QueueState* queue = nullptr;
   JobNode* node = nullptr;
-  const OutcomeCode lease = FindLease(command.held, *machine, &queue, &node);
+  OutcomeCode lease = FindLease(command.held, *machine, &queue, &node);
+  if (lease == OutcomeCode::kLeaseInvalid) lease = CheckLateComplete(command, node, machine);
   if (continues && (lease == OutcomeCode::kOk || (lease == OutcomeCode::kLeaseInvalid &&
                                                   MutantIs(Mutant::kExpiredLeaseAddsStep)))) {
     return room == OutcomeCode::kOk ? AddSteps(command, queue, node, machine) : Refused(room);

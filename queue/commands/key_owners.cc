@@ -41,6 +41,28 @@ bool RepeatReadsJob(const JobSpec& spec, const KeyEntry& entry, Joins joins) {
          joins == Joins::kBatch;
 }
 
+// Such a job may have been purged or have expired, which can free its key.
+bool MustCheckNamedJob(const KeyEntry& entry, const MachineParts& machine) {
+  return IsNamingEntry(entry) && machine.globals.level() >= kLevelOfLiveKeys;
+}
+
+// True if nothing about the job or its queue sets a time for the key.
+bool MayOutlastWindow(const JobSpec& spec, const QueueRecord& queue) {
+  return spec.dedup_scope == DedupScope::kNaming && spec.on_repeat == OnRepeat::kKeep &&
+         !spec.buried && spec.dedup_window == LogDuration() &&
+         queue.options.dedup_window == kDefaultDedupWindow;
+}
+
+// True if the job of an entry whose window has ended will do the work of the new one.
+bool WaitsWithSameWork(const KeyEntry& entry, const Job& job, const JobSpec& spec,
+                       const QueueRecord& queue, LogTime now) {
+  const bool is_in_time = job.state == JobState::kReady ||
+                          (job.state == JobState::kDelayed && job.due <= now + spec.delay);
+  return entry.note.outlasts_window != 0 && job.reserves == 0 && is_in_time &&
+         job.id >= queue.keys_from && MayOutlastWindow(spec, queue) &&
+         entry.note.content == KeyNote::ContentBitsOf(ContentOf(spec));
+}
+
 bool ReplacesByName(const JobSpec& spec) {
   return spec.dedup_scope == DedupScope::kNaming && spec.on_repeat == OnRepeat::kReplace;
 }
@@ -76,15 +98,25 @@ JobNode* VisitAliases(const QueueState& queue, std::string_view key, const Machi
 }
 
 // The owner by the key's own entry.
-KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins, LogTime now,
-                      const VisitKeyJob& visit) {
-  const DedupTable::Item* const item = queue.dedup->Find(spec.dedup_key);
+KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
+                      const MachineParts& machine, const VisitKeyJob& visit) {
+  const LogTime now = machine.now();
+  const DedupTable::Item* item = queue.dedup->Find(spec.dedup_key);
+  if (item != nullptr && MustCheckNamedJob(item->second, machine)) {
+    visit(item->second.job);
+    item = queue.dedup->Find(spec.dedup_key);
+  }
   if (item == nullptr) return {};
   const KeyEntry entry = item->second;  // a visit may remove it
   if (!StopsDuplicates(entry, queue.record, now)) {
-    return {.yields = IsNamingEntry(entry) ? visit(entry.job) : nullptr};
+    JobNode* const earlier = IsNamingEntry(entry) ? visit(entry.job) : nullptr;
+    if (earlier != nullptr && WaitsWithSameWork(entry, earlier->job, spec, queue.record, now)) {
+      return {.id = entry.job, .node = earlier};
+    }
+    return {.yields = earlier};
   }
-  if (!RepeatReadsJob(spec, entry, joins)) return {.id = entry.job};
+  const bool was_cancelled = entry.note.was_cancelled != 0;
+  if (!RepeatReadsJob(spec, entry, joins)) return {.id = entry.job, .was_cancelled = was_cancelled};
   JobNode* const node = visit(entry.job);
   // Only a defect lets a unique key outlast its job.
   const bool may_outlast =
@@ -96,12 +128,13 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
   }
   return {.id = entry.job,
           .node = node,
-          .is_replaced = spec.on_repeat == OnRepeat::kReplace && CanBeReplaced(node)};
+          .is_replaced = spec.on_repeat == OnRepeat::kReplace && CanBeReplaced(node),
+          .was_cancelled = was_cancelled};
 }
 
 KeyOwner ChooseKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins,
                         const MachineParts& machine, const VisitKeyJob& visit) {
-  const KeyOwner owner = OwnerOfEntry(queue, spec, joins, machine.now(), visit);
+  const KeyOwner owner = OwnerOfEntry(queue, spec, joins, machine, visit);
   if (owner.is_replaced || !ReplacesByName(spec)) return owner;
   JobNode* const last = owner.node != nullptr ? owner.node : owner.yields;
   JobNode* const newest =
@@ -125,6 +158,21 @@ const KeyEntry* NeedKeyEntry(const QueueState& queue, std::string_view key,
     needs->dedups.push_back({queue.record.id, std::string(key)});
   }
   return nullptr;
+}
+
+// The job of the entry under this key or alias, if it is in its queue.
+JobNode* FindJobOfEntry(const QueueState& queue, std::string_view name, LogTime now,
+                        const MachineParts& machine, Needs* needs) {
+  const KeyEntry* const entry = NeedKeyEntry(queue, name, machine, needs);
+  if (entry == nullptr || entry->expires <= now ||
+      IsForgottenKey(queue.record, entry->job, entry->expires)) {
+    return nullptr;
+  }
+  if (!machine.IsJobKnown(entry->job)) needs->jobs.push_back(entry->job);
+  JobNode* const node = machine.tables.jobs.Find(entry->job);
+  const bool is_there = node != nullptr && !IsHidden(node->job) && !HoldsKeyInReserve(node->job) &&
+                        machine.tables.queues.FindOwner(node->job) != nullptr;
+  return is_there ? node : nullptr;
 }
 
 void FreeKeyInPlace(QueueState* queue, JobNode* node, MachineParts* machine) {
@@ -211,7 +259,10 @@ void NeedKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins, Log
   const KeyEntry* const entry = NeedKeyEntry(queue, spec.dedup_key, machine, needs);
   const bool yields =
       entry != nullptr && IsNamingEntry(*entry) && !StopsDuplicates(*entry, queue.record, now);
-  if (yields || (entry != nullptr && RepeatReadsJob(spec, *entry, joins))) need_job(entry);
+  if (yields || (entry != nullptr &&
+                 (RepeatReadsJob(spec, *entry, joins) || MustCheckNamedJob(*entry, machine)))) {
+    need_job(entry);
+  }
   if (!yields && !ReplacesByName(spec)) return;
   for (size_t number = 0; number < kAliasesMax; ++number) {
     need_job(NeedKeyEntry(queue, AliasOfKey(spec.dedup_key, number), machine, needs));
@@ -229,18 +280,8 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, Joins joins, Machi
 JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now,
                       const MachineParts& machine, Needs* needs) {
   if (queue.dedup == nullptr) return nullptr;
-  const auto job_of = [&](std::string_view name) -> JobNode* {
-    const KeyEntry* const entry = NeedKeyEntry(queue, name, machine, needs);
-    if (entry == nullptr || entry->expires <= now ||
-        IsForgottenKey(queue.record, entry->job, entry->expires)) {
-      return nullptr;
-    }
-    if (!machine.IsJobKnown(entry->job)) needs->jobs.push_back(entry->job);
-    JobNode* const node = machine.tables.jobs.Find(entry->job);
-    const bool is_there = node != nullptr && !IsHidden(node->job) &&
-                          !HoldsKeyInReserve(node->job) &&
-                          machine.tables.queues.FindOwner(node->job) != nullptr;
-    return is_there ? node : nullptr;
+  const auto job_of = [&](std::string_view name) {
+    return FindJobOfEntry(queue, name, now, machine, needs);
   };
   JobNode* newest = job_of(key);
   if (newest != nullptr || !needs->empty()) return newest;
@@ -249,6 +290,20 @@ JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now
     if (node != nullptr && (newest == nullptr || node->job.id > newest->job.id)) newest = node;
   }
   return needs->empty() ? newest : nullptr;
+}
+
+JobNode* FindActiveJobOfKey(const QueueState& queue, std::string_view key, JobId except,
+                            const MachineParts& machine, Needs* needs) {
+  JobNode* found = nullptr;
+  for (size_t number = 0; number <= kAliasesMax; ++number) {
+    const std::string name = number == 0 ? std::string(key) : AliasOfKey(key, number - 1);
+    JobNode* const node = FindJobOfEntry(queue, name, machine.now(), machine, needs);
+    if (found == nullptr && node != nullptr && node->job.id != except &&
+        node->job.state != JobState::kBuried && !node->job.is_cancelled) {
+      found = node;
+    }
+  }
+  return found;
 }
 
 KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine) {
@@ -319,10 +374,27 @@ void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, Machin
       machine->now() + (own ? spec.dedup_window : queue->record.options.dedup_window);
   if (spec.dedup_scope == DedupScope::kWindow) {
     machine->dedups.Add(queue, spec.dedup_key, job.id, end);
+  } else if (IsNamedByKey(job)) {
+    KeyNote note;
+    if (machine->globals.level() >= kLevelOfLiveKeys) {
+      note = {.content = KeyNote::ContentBitsOf(ContentOf(spec)),
+              .outlasts_window = MayOutlastWindow(spec, queue->record)};
+    }
+    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never(), end, note);
   } else if (HoldsKey(job)) {
-    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never(),
-                        IsNamedByKey(job) ? end : LogTime());
+    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never());
   }
+}
+
+void PassKeyToFollowUp(QueueState* queue, const Job& done, uint64_t content, const JobSpec& next,
+                       MachineParts* machine) {
+  if (next.dedup_scope == DedupScope::kWindow || MutantIs(Mutant::kFollowUpLosesOwnKey)) return;
+  const DedupTable::Item* const item = queue->dedup->Find(next.dedup_key);
+  if (item == nullptr || item->second.job != done.id) return;
+  const bool is_copy = next.payload_digest == done.payload_digest ||
+                       KeyNote::ContentBitsOf(ContentOf(next)) == content;
+  if (is_copy && next.delay == LogDuration()) return;
+  machine->dedups.Remove(queue, DedupTable::PlaceOf(item->second));
 }
 
 }  // namespace holdfast

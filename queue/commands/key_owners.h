@@ -28,6 +28,7 @@ struct KeyOwner {
   bool is_replaced = false;
   // The key is free, but this job still holds its entry.
   JobNode* yields = nullptr;
+  bool was_cancelled = false;  // see KeyNote
 };
 
 // The rows that the functions below read at `now`. May take three rounds: the key's entry, its
@@ -45,12 +46,22 @@ void YieldKey(QueueState* queue, const JobSpec& spec, JobNode* node, MachinePart
 // Gives the key to the new job. REQUIRES: no other job holds it.
 void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine);
 
+// Frees the key that `done` has left behind, if its follow-up may have it (naming_keys.h).
+// `done`: the job before its end. `content`: KeyNote::content of the entry that it held.
+void PassKeyToFollowUp(QueueState* queue, const Job& done, uint64_t content, const JobSpec& next,
+                       MachineParts* machine);
+
 // The ended parent that has taken this key from the queue into a lane (workflow.h). nullptr if
 // there is none, or if this adds missing rows to `needs`. The queue need not exist any more.
 JobNode* FindEndedKeyHolder(std::string_view queue, const JobSpec& spec,
                             const MachineParts& machine, Needs* needs);
 // True if the job would take its key from a root whose cleanup has not been added.
 bool OvertakesCleanup(std::string_view queue, const JobSpec& spec, const MachineParts& machine);
+
+// A job other than `except` that has the key or is named by it, and that is neither buried nor
+// cancelled. The result and `needs` are as for the next function.
+JobNode* FindActiveJobOfKey(const QueueState& queue, std::string_view key, JobId except,
+                            const MachineParts& machine, Needs* needs);
 
 // The job in the queue that has the key, or else the newest that it still names. nullptr if there
 // is none, or if this adds missing rows to `needs`. The job may not be up to date.

@@ -1,6 +1,9 @@
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -48,24 +51,46 @@ bool IsKickableBy(const KickJobsCommand& command, const Job& job) {
          (job.token == command.token && job.kin.steps + command.steps.size() <= kStepRowsMax);
 }
 
+const JobNode* RivalOfKicked(const KickJobsCommand& command, const Job& job,
+                             const MachineParts& machine) {
+  if (!command.skips_doubles || job.state != JobState::kBuried) return nullptr;
+  Needs missing;
+  const JobNode* const rival =
+      FindRival(*machine.tables.queues.FindOwner(job), job, machine, &missing);
+  CHECK(missing.empty());
+  return rival;
+}
+
 struct KickPlan {
   std::vector<JobNode*> jobs;
-  uint32_t sleepers = 0;
+  uint32_t sleepers = 0;    // or doubles
   bool is_complete = true;  // false: it has reached members that are not in memory
 };
 
-KickPlan PlanKick(const KickCommand& command, const PagedSet& set, const MachineParts& machine) {
+// Adds the rows that it lacks for the jobs' keys to `needs`.
+KickPlan PlanKick(const KickCommand& command, const QueueState& queue, const PagedSet& set,
+                  const MachineParts& machine, Needs* needs) {
   bool takes_sleepers = command.takes_sleepers || machine.globals.level() < kLevelOfWaits;
   if (MutantIs(Mutant::kKickTakesSleepers)) takes_sleepers = true;
   const uint32_t bound = std::min(command.bound, kKickMax);
+  const bool skips_doubles =
+      command.skips_doubles && KickedState(command, queue) == JobState::kBuried;
+  const uint32_t skipped_max = skips_doubles ? kSkippedDoublesMax : kSkippedSleepersMax;
+  std::set<std::string> kicked_keys;
+  const auto is_double = [&](const Job& job) {
+    std::string key = KeyOfBuried(queue, job);
+    return !key.empty() && (FindRival(queue, job, machine, needs) != nullptr ||
+                            !kicked_keys.insert(std::move(key)).second);
+  };
   KickPlan plan;
-  for (auto next = set.tree().begin();
-       plan.jobs.size() < bound && plan.sleepers < kSkippedSleepersMax; ++next) {
+  for (auto next = set.tree().begin(); plan.jobs.size() < bound && plan.sleepers < skipped_max;
+       ++next) {
     plan.is_complete = set.Has(plan.jobs.size() + plan.sleepers + 1);
     if (!plan.is_complete || next == set.tree().end()) break;
     JobNode* const node = machine.tables.jobs.Find(JobId(next->id));
     const Job& job = node->job;
-    if (HasWakeTime(job) || (IsSleeping(job) && !takes_sleepers)) {
+    if (HasWakeTime(job) || (IsSleeping(job) && !takes_sleepers) ||
+        (skips_doubles && is_double(job))) {
       ++plan.sleepers;
     } else if (IsSetAside(job) || AwaitsCommit(job) ||
                (IsSuspended(job) && !MutantIs(Mutant::kBulkKickWakesParent))) {
@@ -99,17 +124,18 @@ JobState KickedState(const KickCommand& command, const QueueState& queue) {
   return buried ? JobState::kBuried : JobState::kDelayed;
 }
 
-void NeedKicked(const KickCommand& command, const QueueState& queue, const MachineParts& machine,
-                Needs* needs) {
+std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue,
+                                 const MachineParts& machine, Needs* needs) {
   const auto kind = static_cast<SetKind>(KickedState(command, queue));
   const PagedSet* const set = queue.FindSet(kind);
-  if (set == nullptr || set->complete()) return;
-  const KickPlan plan = PlanKick(command, *set, machine);
-  if (plan.is_complete) return;
+  if (set == nullptr) return {};
+  KickPlan plan = PlanKick(command, queue, *set, machine, needs);
+  if (plan.is_complete) return std::move(plan.jobs);
   // More sleepers may follow. Doubling their number keeps the reads few.
   const uint32_t sleepers = std::min(2 * plan.sleepers, kSkippedSleepersMax);
   machine.windows.NeedFirst(queue.ref(kind), *set, std::min(command.bound, kKickMax) + sleepers,
                             needs);
+  return {};
 }
 
 Outcome Execute(const KickCommand& command, MachineParts* machine) {
@@ -117,8 +143,9 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
   const PagedSet& set = queue->Set(KickedState(command, *queue));
   machine->tables.PrefetchFirst(set, std::min<uint64_t>({command.bound, kKickMax, set.total()}));
-  const KickPlan plan = PlanKick(command, set, *machine);
-  CHECK(plan.is_complete);
+  Needs missing;
+  const KickPlan plan = PlanKick(command, *queue, set, *machine, &missing);
+  CHECK(plan.is_complete && missing.empty());
   std::vector<JobId> keyed;
   for (JobNode* const node : plan.jobs) {
     if (IsBuriedWithKey(node->job)) keyed.push_back(node->job.id);
@@ -144,6 +171,10 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
       outcome.number.AddJobs(1);
     } else if (node == nullptr) {
       item.code = OutcomeCode::kJobNotFound;
+    } else if (const JobNode* const rival = RivalOfKicked(command, node->job, *machine)) {
+      item.code = OutcomeCode::kWarningRejected;
+      item.job = rival->job.id;
+      item.state = rival->job.state;
     } else if (IsKickableBy(command, node->job)) {
       QueueState* const queue = machine->tables.queues.FindOwner(node->job);
       KickOne(queue, node, machine);

@@ -35,6 +35,27 @@ OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machin
   return waits && is_latest && is_above_floor ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
 }
 
+OutcomeCode CheckLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine) {
+  if (machine->lifecycle.BringUpToDate(node) == nullptr) return OutcomeCode::kJobNotFound;
+  const bool may_finish = IsLapsedLease(node->job, token) &&
+                          token > machine->globals.token_floor() &&
+                          !MutantIs(Mutant::kLapsedLeaseRefused);
+  return may_finish ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
+}
+
+void DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine) {
+  if (machine->globals.level() < kLevelOfLapsedLeases || MutantIs(Mutant::kFailedLeaseLapses) ||
+      machine->lifecycle.BringUpToDate(node) == nullptr) {
+    return;
+  }
+  // A later hand-out may yet prove undelivered, and then the token is the latest again.
+  Job& job = node->job;
+  const uint64_t later = job.undelivered + (job.state == JobState::kReserved ? 1 : 0);
+  if (!job.has_lapsed || job.token.value() - later != token.value()) return;
+  machine->lifecycle.ChangeInPlace(machine->tables.queues.FindOwner(job), node,
+                                   [&job] { job.has_lapsed = false; });
+}
+
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,
                         MachineParts* machine) {
   Job& job = node->job;

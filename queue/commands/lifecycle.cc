@@ -50,6 +50,7 @@ void RetieUnburied(Job* job, Tables* tables, LogTime now) {
   if (row.state < BatchState::kEnded && !row.cancel_requested) {
     const bool waits_again = row.is_strict && !MutantIs(Mutant::kKickedMemberStaysFailed);
     tie = waits_again ? BatchTie::kPending : BatchTie::kFailed;
+    if (row.is_strict_by_default && job->created < row.created) tie = BatchTie::kStopping;
   }
   tables->batches.Retie(job, tie, now);
 }
@@ -174,7 +175,9 @@ void Lifecycle::RefundHandOut(QueueState* queue, Job* job) {
 void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
   Job& job = node->job;
   const int undelivered = std::min<int>(job.undelivered + 1, kUndeliveredMax);
+  const bool has_lapsed = job.has_lapsed;
   SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &job);
+  job.has_lapsed = has_lapsed;
   if (job.attempts > 0 && globals_->level() >= kLevelOfLateLeases &&
       !MutantIs(Mutant::kUndeliveredVoidsToken)) {
     job.undelivered = static_cast<uint8_t>(undelivered);
@@ -194,8 +197,8 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
   const bool is_cleaned_up =
       KeepsKeyForCleanup(node->job) && !StaysBuried(node->job, queue->record.options);
-  const bool awaits_kick = IsBuriedWithKey(node->job) && IsInWorkflow(node->job) &&
-                           globals_->level() >= kLevelOfKeptKeys &&
+  const FeatureLevel keeps_from = IsInWorkflow(node->job) ? kLevelOfKeptKeys : kLevelOfLiveKeys;
+  const bool awaits_kick = IsBuriedWithKey(node->job) && globals_->level() >= keeps_from &&
                            !MutantIs(Mutant::kBuriedWorkflowLosesKey);
   if (!IsChild(node->job) && !IsNamedByKey(node->job) && !is_cleaned_up && !awaits_kick) {
     FreeKey(queue, &node->job);
@@ -218,6 +221,10 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   }
   if (reason == BuriedReason::kByWorker || queue->record.options.dead_letter_queue.empty()) return;
   if (reason == BuriedReason::kExpired && MutantIs(Mutant::kLetterForgetsExpiry)) return;
+  if (HasGroup(node->job) && queue->record.options.group_failure == GroupFailure::kStop &&
+      globals_->level() >= kLevelOfKeptOrder && !MutantIs(Mutant::kLetterLeavesStoppedGroup)) {
+    return;
+  }
   // A ttl alone never passes a letter on, so only workers can keep one going in a circle.
   const bool goes_on =
       queue->record.options.dead_letter_chain && reason == BuriedReason::kAttemptsExhausted;
@@ -268,11 +275,32 @@ bool Lifecycle::Cancel(QueueState* queue, JobNode* node, uint32_t keep_seconds) 
     // A new job with its key must not count as a duplicate of this one. A child that is sent again
     // must, because its parent still gets this one's end.
     if (!IsChild(job) && !IsNamedByKey(job) && !KeepsKeyForCleanup(job)) FreeKey(queue, &job);
+    GiveUpNamingKey(queue, &job);
     if (!IsBatchMember(job)) return;
     tables_->batches.Retie(&job, IsAwaitedByBatch(job) ? BatchTie::kStopping : BatchTie::kNamed,
                            globals_->now());
   });
   return false;
+}
+
+void Lifecycle::GiveUpNamingKey(QueueState* queue, Job* job) {
+  if (!IsNamedByKey(*job) || globals_->level() < kLevelOfLiveKeys ||
+      MutantIs(Mutant::kCancelledKeySwallowsJob)) {
+    return;
+  }
+  if (job->reserves > 0 && !MutantIs(Mutant::kStartedJobFreesKey)) {
+    return dedups_->NoteCancelled(queue, job->id);
+  }
+  dedups_->Remove(queue, KeyPlaceOf(job->id));
+  job->key_scope = DedupScope::kWindow;
+}
+
+void Lifecycle::Lapse(Job* job) const {
+  if (globals_->level() < kLevelOfLapsedLeases) return;
+  // SetUnreserved would take a reserved job for a settled one.
+  job->state = JobState::kReady;
+  job->undelivered = 0;
+  job->has_lapsed = true;
 }
 
 void Lifecycle::EndCancelled(QueueState* queue, JobNode* node) {
@@ -309,6 +337,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   ++job.failures;
   ++queue->record.total_timeouts;
   RecordFailure(queue, &job, FailureCause::kLeaseExpired);
+  Lapse(&job);
   const bool in_company = MutantIs(Mutant::kTimeoutsSpared)
                               ? holder.last_tries > 1
                               : holder.lost && !MutantIs(Mutant::kExpiredCompanyBuried);
@@ -337,6 +366,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   Unlink(queue, node);
   Job& job = node->job;
   FreeKeyInReserve(queue, &job);
+  Lapse(&job);
   // A holder that had only left can be closed with its node, which is no loss.
   const bool is_abandoned = job.holder.is_abandoned();
   const bool lost = is_abandoned || (holder.lost && holder.closed != 0);
@@ -461,6 +491,7 @@ void Lifecycle::DeletePurged(JobNode* node) {
     tables_->queues.MarkChanged(queue);
     AddBytes(queue, job, -static_cast<int64_t>(CountedBytesOf(job)));
     if (HoldsKey(job) && !MutantIs(Mutant::kKeyKeptAfterPurge)) {
+      GiveUpNamingKey(queue, &node->job);
       FreeKey(queue, &node->job);
       NoteIdle(queue);  // the key may have been all that kept the queue
     }

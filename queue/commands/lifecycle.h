@@ -91,7 +91,7 @@ class Lifecycle {
   void Unlink(QueueState* queue, JobNode* node);
   void Link(QueueState* queue, JobNode* node);
   // Adds a failure record, if the shard's level has them. REQUIRES: the job is unlinked and still
-  // reserved; text.fits().
+  // has its holder; text.fits().
   void RecordFailure(QueueState* queue, Job* job, FailureCause cause, const FailureText& text = {});
   // Gives a new, unlinked job what it keeps from its last queue.
   void TakeOver(QueueState* queue, Job* job, const Arrival& arrival);
@@ -172,11 +172,19 @@ class Lifecycle {
   // Its holder is closed: it is ready again, unless its client was lost once too often. After a
   // report, it returns as undelivered, unless it never arrives (lost_jobs.h).
   void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
+  // The lease of an unlinked job ends without its worker. The job gets its state next.
+  void Lapse(Job* job) const;
+  // A job that has not finished its work is about to be removed (naming_keys.h). REQUIRES: the job
+  // is unlinked, or purged.
+  void GiveUpNamingKey(QueueState* queue, Job* job);
   // An unlinked job ends without a record. For outbox entries and finished jobs too.
   void Delete(QueueState* queue, JobNode* node, MemberEnd end);
   // A job that is not reserved has no lease and no holder.
   static void SetUnreserved(JobState state, BuriedReason reason, LogTime due, Job* job) {
-    if (job->state == JobState::kReserved) job->undelivered = 0;
+    if (job->state == JobState::kReserved) {
+      job->undelivered = 0;
+      job->has_lapsed = false;
+    }
     job->state = state;
     job->buried_reason = reason;
     job->due = due;

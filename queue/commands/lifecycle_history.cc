@@ -55,6 +55,10 @@ void Lifecycle::SetNote(QueueState* queue, Job* job, std::optional<JobNote> note
 }
 
 void Lifecycle::Finish(QueueState* queue, JobNode* node, const JobExit& exit) {
+  if (IsNamedByKey(node->job) &&
+      (exit.ending == Ending::kCancelled || exit.ending == Ending::kExpired)) {
+    ChangeInPlace(queue, node, [&] { GiveUpNamingKey(queue, &node->job); });
+  }
   const bool is_in_workflow = IsInWorkflow(node->job);
   if (is_in_workflow && globals_->level() >= kLevelOfWaits) {
     const FlowMarks marks = MarksAtEnd(node->job, exit.ending, queue->record.options.cancel_mode);

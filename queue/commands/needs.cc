@@ -269,16 +269,9 @@ void NeedDisplacedKey(JobId id, LogTime now, const MachineParts& machine, Needs*
 void NeedFor(const KickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr) return;
-  NeedKicked(command, *queue, machine, needs);
-  const PagedSet* const buried = queue->FindSet(SetKind::kBuried);
-  if (buried == nullptr || queue->dedup == nullptr || !needs->empty() ||
-      KickedState(command, *queue) != JobState::kBuried) {
-    return;
-  }
-  uint32_t left = std::min(command.bound, kKickMax);
-  for (auto next = buried->tree().begin(); next != buried->tree().end() && left-- > 0; ++next) {
-    NeedDisplacedKey(JobId(next->id), now, machine, needs);
-  }
+  const std::vector<JobNode*> kicked = NeedKicked(command, *queue, machine, needs);
+  if (queue->dedup == nullptr || !needs->empty()) return;
+  for (const JobNode* const node : kicked) NeedDisplacedKey(node->job.id, now, machine, needs);
 }
 
 void NeedFor(const KickJobsCommand& command, LogTime now, const MachineParts& machine,
@@ -286,6 +279,21 @@ void NeedFor(const KickJobsCommand& command, LogTime now, const MachineParts& ma
   for (const JobId id : command.jobs) {
     NeedJob(id, machine, needs);
     NeedDisplacedKey(id, now, machine, needs);
+    // Time may bury the job before the kick looks at it, so its state does not matter here.
+    const JobNode* const node = command.skips_doubles ? machine.tables.jobs.Find(id) : nullptr;
+    if (node == nullptr || IsHidden(node->job)) continue;
+    if (const QueueState* const queue = machine.tables.queues.FindOwner(node->job)) {
+      FindRival(*queue, node->job, machine, needs);
+    }
+  }
+}
+
+void NeedFor(const PurgeQueueCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  const QueueState* const queue = machine.tables.queues.Find(command.queue);
+  if (queue == nullptr || !CancelsReservedJobs(command, *queue)) return;
+  const uint64_t leases = queue->reserved.total();
+  if (leases <= kPurgedLeasesMax) {
+    machine.windows.NeedFirst(queue->ref(SetKind::kReserved), queue->reserved, leases, needs);
   }
 }
 

@@ -44,6 +44,8 @@ ItemOutcome ReleasePending(QueueState* queue, JobNode* node, ReleasedBy by, Mach
   Job& job = node->job;
   const std::string parked = ParkedKeyOf(*queue, job);
   JobSpec spec = SpecAtRelease(job, parked);
+  spec.payload_digest = job.payload_digest;
+  spec.delay = std::max(job.created + job.delay, machine->now()) - machine->now();
   KeyOwner owner =
       spec.dedup_key.empty() ? KeyOwner() : FindKeyOwner(queue, spec, Joins::kNoBatch, machine);
   const bool has_timed_out = by == ReleasedBy::kTimeout;

@@ -80,15 +80,22 @@ void BeginRetiming(const ConfigureQueueCommand& command, const KnownTtl& before,
                    MachineParts* machine) {
   const bool retimes_ttl = command.retimes_ttl || (MutantIs(Mutant::kQueueTtlReachesWaiting) &&
                                                    queue->record.options.ttl != before.ttl);
-  if (!retimes_ttl && !command.delay_change.has_value()) return;
+  const LogDuration ttl = queue->record.options.ttl;
+  const bool extends_ttl = command.extends_ttl && IsLongerTtl(ttl, before.ttl);
+  if (!retimes_ttl && !extends_ttl && !command.delay_change.has_value()) return;
   if (queue->live_jobs() == 0 && !IsRetiming(queue->record)) return;
   Retiming pass = *queue->record.retiming;
-  if (retimes_ttl) {
+  if (retimes_ttl || extends_ttl) {
+    // An unfinished pass still owes its jobs a shorter life, or a longer one.
+    const bool is_under_way = pass.ttl_end != JobId();
+    const bool only_extends = !retimes_ttl && (!is_under_way || pass.only_extends);
+    const bool owes_more = only_extends && is_under_way && IsLongerTtl(pass.ttl, ttl);
+    pass.only_extends = only_extends;
     // After an unfinished pass, a job's expiry no longer shows whether it asked for its own ttl.
     pass.known_since = pass.ttl_end == JobId() ? before.since : LogTime::Never();
     pass.known_ttl = before.ttl;
     pass.ttl_end = machine->globals.next_job_id();
-    pass.ttl = queue->record.options.ttl;
+    if (!owes_more) pass.ttl = ttl;
   }
   if (command.delay_change.has_value()) {
     const LogDuration earlier = command.delay_change->before;

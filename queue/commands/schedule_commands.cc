@@ -87,8 +87,13 @@ Outcome Execute(const TickCommand& command, MachineParts* machine) {
   if (MutantIs(Mutant::kTickWithoutJob) && row.runs % 3 == 1) {
     ++row.runs;
   } else if (command.job.has_value()) {
-    const ItemOutcome item =
-        EnqueueOne(machine->tables.queues.Find(command.queue), *command.job, machine);
+    QueueState* const queue = machine->tables.queues.Find(command.queue);
+    JobSpec spec = *command.job;
+    // Each tick is new work, so its key ends with the window (naming_keys.h).
+    if (spec.on_repeat == OnRepeat::kKeep && spec.dedup_window == LogDuration()) {
+      spec.dedup_window = queue->record.options.dedup_window;
+    }
+    const ItemOutcome item = EnqueueUnguarded(queue, spec, machine);
     outcome.items.push_back(item);
     outcome.code = item.code;
     if (item.code != OutcomeCode::kOk) return outcome;

@@ -11,6 +11,7 @@
 #include "queue/model/hand_out_limits.h"
 #include "queue/model/history.h"
 #include "queue/model/lost_jobs.h"
+#include "queue/model/retry_delay.h"
 
 namespace holdfast {
 namespace {
@@ -31,9 +32,31 @@ LeaseRule WithoutIssued(LeaseRule rule) {
   return rule == LeaseRule::kIssued ? LeaseRule::kValid : rule;
 }
 
-// Calls `settle(queue, node, item, place)` for the job of each lease that `rule` accepts.
+// What a command does with a lease that is not valid, unless its LeaseRule accepts it.
+enum class IfLapsed : uint8_t { kRefuse, kAccept, kDisown };
+
+struct LeaseTest {
+  LeaseRule rule = LeaseRule::kValid;
+  IfLapsed lapsed = IfLapsed::kRefuse;
+};
+
+// For a lease of `node` that FindLease has found invalid. The job may be gone unless this is kOk.
+OutcomeCode CheckEndedLease(const LeaseRef& lease, LeaseTest test, JobNode* node,
+                            MachineParts* machine) {
+  if (test.lapsed == IfLapsed::kDisown) {
+    DisownLapsedLease(lease.token, node, machine);
+    node = machine->FindNamedJob(lease.job);
+    if (node == nullptr) return OutcomeCode::kJobNotFound;
+  }
+  if (test.rule == LeaseRule::kLatest) return CheckLateLease(lease.token, node, machine);
+  if (test.rule == LeaseRule::kIssued) return CheckIssuedToken(lease.token, node, machine);
+  return test.lapsed == IfLapsed::kAccept ? CheckLapsedLease(lease.token, node, machine)
+                                          : OutcomeCode::kLeaseInvalid;
+}
+
+// Calls `settle(queue, node, item, place)` for the job of each lease that `test` accepts.
 template <class Settle>
-Outcome UseEachLease(const LeaseRefs& leases, LeaseRule rule, MachineParts* machine,
+Outcome UseEachLease(const LeaseRefs& leases, LeaseTest test, MachineParts* machine,
                      Settle settle) {
   if (leases.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
   Outcome outcome;
@@ -44,9 +67,8 @@ Outcome UseEachLease(const LeaseRefs& leases, LeaseRule rule, MachineParts* mach
     QueueState* queue = nullptr;
     JobNode* node = nullptr;
     item.code = FindLease(lease, *machine, &queue, &node);
-    if (item.code == OutcomeCode::kLeaseInvalid && rule != LeaseRule::kValid) {
-      item.code = rule == LeaseRule::kLatest ? CheckLateLease(lease.token, node, machine)
-                                             : CheckIssuedToken(lease.token, node, machine);
+    if (item.code == OutcomeCode::kLeaseInvalid) {
+      item.code = CheckEndedLease(lease, test, node, machine);
     }
     if (item.code == OutcomeCode::kOk) settle(queue, node, &item, outcome.items.size());
     outcome.items.push_back(item);
@@ -57,13 +79,13 @@ Outcome UseEachLease(const LeaseRefs& leases, LeaseRule rule, MachineParts* mach
 
 // The same for a command that ends the leases. A cancelled job finishes instead.
 template <class Settle>
-Outcome SettleEach(const LeaseRefs& leases, LeaseRule rule, MachineParts* machine, Settle settle) {
+Outcome SettleEach(const LeaseRefs& leases, LeaseTest test, MachineParts* machine, Settle settle) {
   const auto end = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t place) {
     if (!node->job.is_cancelled) return settle(queue, node, item, place);
     machine->lifecycle.EndCancelled(queue, node);
     item->code = OutcomeCode::kJobNotFound;
   };
-  return UseEachLease(leases, rule, machine, end);
+  return UseEachLease(leases, test, machine, end);
 }
 
 bool AreValidResults(const DeleteCommand& command) {
@@ -72,22 +94,41 @@ bool AreValidResults(const DeleteCommand& command) {
                                       std::ranges::all_of(command.results, &ResultView::fits)));
 }
 
+// See ReleaseCommand::backs_off.
+LogDuration BackoffOfReturn(const ReleaseCommand& command, const QueueState& queue, const Job& job,
+                            const MachineParts& machine) {
+  const uint64_t free = uint64_t{job.failures} + job.losses + kFreeReleases;
+  if (!command.backs_off || command.delay.has_value() || job.state != JobState::kReserved ||
+      job.attempts <= free) {
+    return {};
+  }
+  return RetryDelay(machine.globals.RetryPolicyOf(queue.record.options),
+                    static_cast<uint32_t>(job.attempts - free));
+}
+
+void CountFailure(const FailureText& failure, QueueState* queue, Job* job, MachineParts* machine) {
+  ++job->failures;
+  if (machine->globals.level() >= kLevelOfFailureTotals) ++queue->record.total_failed;
+  machine->lifecycle.RecordFailure(queue, job, FailureCause::kFailed, failure);
+}
+
 // Gives an unlinked job its state after a release, and counts the failure, if there is one.
 void PlaceReleased(const ReleaseCommand& command, QueueState* queue, JobNode* node,
                    MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   Job& job = node->job;
   const LogTime due = machine->now() + command.delay.value_or(LogDuration());
-  if (command.mode != ReleaseMode::kFail) return lifecycle.MakeReadyAt(queue, node, due);
+  if (command.mode != ReleaseMode::kFail) {
+    return lifecycle.MakeReadyAt(queue, node,
+                                 due + BackoffOfReturn(command, *queue, job, *machine));
+  }
   if (job.state != JobState::kReserved && !MutantIs(Mutant::kLateReleaseFailsAgain)) {
     if (job.state == JobState::kReady && !command.delay.has_value()) {
       return lifecycle.Link(queue, node);
     }
     return lifecycle.MakeReadyAt(queue, node, command.delay.has_value() ? due : job.due);
   }
-  ++job.failures;
-  if (machine->globals.level() >= kLevelOfFailureTotals) ++queue->record.total_failed;
-  lifecycle.RecordFailure(queue, &job, FailureCause::kFailed, command.failure);
+  CountFailure(command.failure, queue, &job, machine);
   const bool exhausted = IsExhausted(machine->globals.RetryPolicyOf(queue->record.options), job);
   if (exhausted || !command.delay.has_value()) return lifecycle.Retry(queue, node);
   lifecycle.MakeReadyAt(queue, node, due);
@@ -147,7 +188,9 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
     lifecycle.Finish(queue, node, exit);
   };
   const bool takes_any = MutantIs(Mutant::kEarlierTokenAlwaysDeletes);
-  return SettleEach(command.leases, takes_any ? LeaseRule::kIssued : command.rule, machine, remove);
+  const LeaseTest test = {takes_any ? LeaseRule::kIssued : command.rule,
+                          command.accepts_lapsed ? IfLapsed::kAccept : IfLapsed::kRefuse};
+  return SettleEach(command.leases, test, machine, remove);
 }
 
 Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
@@ -183,7 +226,8 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     item->state = job.state;
     if (job.state == JobState::kDelayed) item->due = job.due;
   };
-  return SettleEach(command.leases, WithoutIssued(command.rule), machine, release);
+  return SettleEach(command.leases, {WithoutIssued(command.rule), IfLapsed::kDisown}, machine,
+                    release);
 }
 
 Outcome Execute(const TouchCommand& command, MachineParts* machine) {
@@ -218,7 +262,7 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
     item->due = job.due;
     item->is_cancelled = job.is_cancelled;
   };
-  return UseEachLease(command.leases, WithoutIssued(command.rule), machine, touch);
+  return UseEachLease(command.leases, {WithoutIssued(command.rule)}, machine, touch);
 }
 
 Outcome Execute(const BuryCommand& command, MachineParts* machine) {
@@ -228,13 +272,18 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine) {
     machine->notices.NoteSettled(node->job);
     lifecycle.Unlink(queue, node);
     if (command.priority.has_value()) node->job.priority = *command.priority;
-    if (!command.failure.empty()) {
+    if (command.is_exhausted && node->job.state == JobState::kReserved) {
+      CountFailure(command.failure, queue, &node->job, machine);
+    } else if (!command.failure.empty()) {
       lifecycle.RecordFailure(queue, &node->job, FailureCause::kBuried, command.failure);
     }
-    lifecycle.Bury(queue, node, BuriedReason::kByWorker);
+    lifecycle.Bury(
+        queue, node,
+        command.is_exhausted ? BuriedReason::kAttemptsExhausted : BuriedReason::kByWorker);
     item->state = node->job.state;
   };
-  return SettleEach(command.leases, WithoutIssued(command.rule), machine, bury);
+  return SettleEach(command.leases, {WithoutIssued(command.rule), IfLapsed::kDisown}, machine,
+                    bury);
 }
 
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) {
@@ -246,7 +295,7 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
     lifecycle.MakeReadyUndelivered(queue, node);
     item->state = node->job.state;
   };
-  return SettleEach(command.leases, LeaseRule::kValid, machine, give_back);
+  return SettleEach(command.leases, {}, machine, give_back);
 }
 
 Outcome Execute(const AbandonCommand& command, MachineParts* machine) {
@@ -264,7 +313,7 @@ Outcome Execute(const AbandonCommand& command, MachineParts* machine) {
     machine->lifecycle.Link(queue, node);
     holders.insert(job.holder);
   };
-  Outcome outcome = UseEachLease(command.leases, LeaseRule::kValid, machine, abandon);
+  Outcome outcome = UseEachLease(command.leases, {}, machine, abandon);
   // Notes how many jobs on their last try were left together.
   for (const Holder& holder : holders) machine->tables.holders.Close(holder, HolderEnd::kLeft);
   return outcome;

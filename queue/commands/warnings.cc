@@ -11,7 +11,6 @@
 #include "queue/commands/key_owners.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
-#include "queue/model/request_content.h"
 #include "queue/model/workflow.h"
 
 namespace holdfast {
@@ -22,6 +21,11 @@ using FoundWarnings = std::vector<CommandWarning>;
 void WarnOnce(WarningCause cause, std::string_view queue, FoundWarnings* found) {
   if (std::ranges::count(*found, cause, &CommandWarning::cause) > 0) return;
   found->push_back({cause, std::string(queue)});
+}
+
+// A guard rejects the job, or its caller has accepted it. Neither needs a warning.
+bool IsLeftToGuard(WarningCause cause, Rejections rejects) {
+  return rejects.is_guarded && !rejects.Has(cause);
 }
 
 // A delayed retry does not count, because it holds its group. Nor does a pending job, and any of
@@ -36,10 +40,12 @@ bool HasJobInFirstDelay(const QueueState& queue, std::string_view name) {
 
 void WarnOfLostOrder(const EnqueueCommand& command, const QueueState& queue,
                      const MachineParts& machine, FoundWarnings* found) {
+  const bool warns_of_group = !RequiresGroups(command.queue, queue.record.options) ||
+                              !IsLeftToGuard(WarningCause::kJobWithoutGroup, machine.rejects);
   std::set<std::string_view> delayed_here;
   for (const JobSpec& spec : command.jobs) {
     if (spec.group.empty()) {
-      WarnOnce(WarningCause::kJobWithoutGroup, command.queue, found);
+      if (warns_of_group) WarnOnce(WarningCause::kJobWithoutGroup, command.queue, found);
     } else if (spec.delay != LogDuration()) {
       delayed_here.insert(spec.group);
     } else if ((delayed_here.contains(spec.group) || HasJobInFirstDelay(queue, spec.group)) &&
@@ -81,7 +87,8 @@ bool DisplacesBuriedJob(const JobSpec& spec, const QueueState& queue, const Mach
     return false;
   }
   const Job* const earlier = ForecastKey(queue, spec, machine).yields;
-  return earlier != nullptr && IsBuriedWithKey(*earlier);
+  return earlier != nullptr && IsBuriedWithKey(*earlier) &&
+         (IsInWorkflow(*earlier) || machine.globals.level() < kLevelOfLiveKeys);
 }
 
 // Adds the jobs to a copy of the queue's counts.
@@ -122,9 +129,11 @@ bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
 void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const MachineParts& machine,
                    FoundWarnings* found) {
   const QueueState* const queue = machine.tables.queues.Find(command.queue);
+  const bool finds_retired = machine.globals.level() < kLevelOfGuards;
   const LogDuration ttl = queue == nullptr ? LogDuration() : queue->record.options.ttl;
   for (const JobSpec& spec : command.jobs) {
-    if (spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(ttl)) {
+    if (spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(ttl) &&
+        !IsLeftToGuard(WarningCause::kDelayBeyondTtl, rejects)) {
       WarnOnce(WarningCause::kDelayBeyondTtl, command.queue, found);
     }
     if (spec.dedup_key.empty()) continue;
@@ -133,7 +142,7 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
     }
     // A pending job takes its key only at its release.
     if (queue == nullptr || !command.pending.none()) continue;
-    if (DoublesWaitingJob(spec, *queue, machine)) {
+    if (finds_retired && DoublesWaitingJob(spec, *queue, machine)) {
       WarnOnce(WarningCause::kDedupWindowEnded, command.queue, found);
     }
     if (DisplacesBuriedJob(spec, *queue, machine)) {
@@ -142,6 +151,7 @@ void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const Mach
   }
   if (queue == nullptr) return;
   if (IsOrdered(queue->record.options)) WarnOfLostOrder(command, *queue, machine, found);
+  if (!finds_retired) return;
   if (command.batch.has_value() && BatchSkipsDuplicate(command, *command.batch, *queue, machine)) {
     WarnOnce(WarningCause::kBatchSkipsDuplicate, command.queue, found);
   }
@@ -176,7 +186,8 @@ void WarnOfKick(const KickCommand& command, const MachineParts& machine, FoundWa
 
 void WarnOfCancel(const DeleteJobCommand& command, const MachineParts& machine,
                   FoundWarnings* found) {
-  if (command.reserved != ReservedJobs::kCancel) return;
+  if (command.reserved != ReservedJobs::kCancel || machine.globals.level() >= kLevelOfGuards)
+    return;
   for (const JobId id : command.jobs) {
     const JobNode* const node = machine.FindNamedJob(id);
     if (node == nullptr || !HasGroup(node->job)) continue;
@@ -206,17 +217,6 @@ std::vector<CommandWarning> ForeseeWarnings(const Command& command, const Machin
     WarnOfCancel(*cancel, machine, &found);
   }
   return found;
-}
-
-void WarnAfterReplay(const Command& command, const MachineParts& machine, Outcome* outcome) {
-  const uint64_t content = RequestContentOf(command, machine.globals.level());
-  if (content == 0) return;
-  const RequestIdentity& request = command.request;
-  const uint64_t first =
-      machine.answered.unique().ContentOf({request.digest_high, request.digest_low});
-  if (first == 0 || first == content) return;
-  WarnOnce(WarningCause::kRequestIdReused, std::get<EnqueueCommand>(command.body).queue,
-           &outcome->warnings);
 }
 
 void WarnAfterComplete(const CompleteCommand& command, Outcome* outcome) {

@@ -21,10 +21,6 @@ std::vector<CommandWarning> ForeseeWarnings(const Command& command, const Machin
 // Adds the warnings that only a completion's outcome shows. They never reject it.
 void WarnAfterComplete(const CompleteCommand& command, Outcome* outcome);
 
-// Adds kRequestIdReused if the command's id was first used for other jobs.
-// REQUIRES: `outcome` is the command's replay.
-void WarnAfterReplay(const Command& command, const MachineParts& machine, Outcome* outcome);
-
 }  // namespace holdfast
 
 #endif  // HOLDFAST_QUEUE_COMMANDS_WARNINGS_H_

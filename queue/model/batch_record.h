@@ -8,6 +8,11 @@
 //   - a job that another member replaces leaves the total
 //   - a cancel also deletes the buried jobs
 //
+// From kLevelOfStrictBatches on, every new batch is strict. Unless a BatchChange asks for that, it
+// is so *by default*, and a cancel spares its buried jobs (BatchTie::kNamed) and those that it has
+// adopted (BatchTie::kStopping). It still waits for the adopted ones. A kicked job that is older
+// than the batch counts as adopted.
+//
 // A batch without a follow-up to send skips kEnded. A finished one goes after `keep`. All batches
 // of a queue go when it is deleted, without follow-ups.
 //
@@ -65,11 +70,12 @@ struct BatchRow {
   std::string on_end = {};
   // From kLevelOfBatchTies on.
   bool is_strict = false;
-  uint64_t failed_members = 0;  // jobs with BatchTie::kFailed
-  uint64_t stopping = 0;        // jobs with BatchTie::kStopping
+  uint64_t failed_members = 0;        // jobs with BatchTie::kFailed
+  uint64_t stopping = 0;              // jobs with BatchTie::kStopping
+  bool is_strict_by_default = false;  // REQUIRES: is_strict
 
   uint64_t members() const { return counts.pending() - stopping + failed_members; }
-  // False if the last three fields are 0. They are then not stored or hashed.
+  // False if the last four fields are 0. They are then not stored or hashed.
   bool has_ties() const { return is_strict || (failed_members | stopping) != 0; }
 
   bool operator==(const BatchRow&) const = default;

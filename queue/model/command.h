@@ -82,7 +82,7 @@ enum class Existence : uint8_t { kRequire = 0, kCreate = 1 };
 using QueueRevision = StrongInt<struct QueueRevisionTag, uint64_t>;
 
 // Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or
-// refused on its own (caps, invalid fields).
+// refused on its own (caps, guards, invalid fields), unless Rejections::is_whole.
 //
 // With a batch, the outcome's number is its BatchState afterwards. Codes: kTooManyBatches, and
 // kBatchClosed unless the command only closes a closed batch again. Item code: kInOtherBatch.
@@ -146,12 +146,15 @@ struct DeleteCommand {
   std::vector<ResultView> results = {};  // none, or one for each lease
   std::string_view worker = {};          // at most kWorkerNameBytesMax
   LeaseRule rule = LeaseRule::kValid;
+  // Also accepts a lease that IsLapsedLease. A release, a bury or a Complete that fails or buries
+  // takes that right away, even if it is refused. Ignored unless the rule is kValid.
+  bool accepts_lapsed = false;
 };
 
 enum class ReservedJobs : uint8_t { kRefuse = 0, kCancel = 1 };
 
 // Deletes by id without a lease. A reserved job is refused (kReserved) or its lease cancelled.
-// Under CancelMode::kWait it is only marked, and its item has is_cancelled. Any settlement of that
+// If its CancelMode waits, it is only marked, and its item has is_cancelled. Any settlement of that
 // job but a touch then finishes it as cancelled, and has the item code kJobNotFound.
 struct DeleteJobCommand {
   absl::InlinedVector<JobId, 1> jobs;
@@ -179,7 +182,12 @@ struct ReleaseCommand {
   LogDuration hold_group = {};
   // A late release counts and records no failure. With kFail and no delay, the job keeps its time.
   LeaseRule rule = LeaseRule::kValid;
+  // With kReturn and no delay: if n of a reserved job's attempts, this one included, have counted
+  // neither a failure nor a loss, and n > kFreeReleases, the job waits as after its
+  // (n - kFreeReleases)-th failure, but without the spread. It still counts none.
+  bool backs_off = false;
 };
+inline constexpr uint32_t kFreeReleases = 2;
 inline constexpr LogDuration kHoldMax = LogDuration::Seconds(60 * 60);
 
 // The lease starts anew at this entry's log time, for `lease` (0: as long as it was granted for).
@@ -204,6 +212,9 @@ struct BuryCommand {
   std::optional<uint32_t> priority;
   FailureText failure = {};  // empty: no record
   LeaseRule rule = LeaseRule::kValid;
+  // The job has failed its worker's last attempt. It ends as after its queue's last one, so it can
+  // become a dead letter. A reserved job counts and records a failure.
+  bool is_exhausted = false;
 };
 
 // Undoes a grant that could not be delivered: its attempt, its rate token and the end of its
@@ -226,8 +237,12 @@ struct KickCommand {
   uint32_t bound = 0;
   KickFrom from = KickFrom::kBuriedElseDelayed;
   bool takes_sleepers = false;
+  // Skips a buried job that has a rival (buried_keys.h), or whose key an earlier job of this kick
+  // has. It stops after kSkippedDoublesMax.
+  bool skips_doubles = false;
 };
 inline constexpr uint32_t kSkippedSleepersMax = 10'000;
+inline constexpr uint32_t kSkippedDoublesMax = 1000;
 inline constexpr uint32_t kKickMax = 1000;
 
 struct KickJobsCommand {
@@ -236,6 +251,9 @@ struct KickJobsCommand {
   // this token and has room for them.
   std::vector<std::string_view> steps = {};
   LeaseToken token = {};
+  // A buried job that has a rival (buried_keys.h) stays. Its item has kWarningRejected, and the
+  // rival as its job.
+  bool skips_doubles = false;
 };
 
 // Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
@@ -245,6 +263,7 @@ struct PauseQueueCommand {
   LogDuration duration;
   Existence existence = Existence::kRequire;
   std::string_view reason = {};  // for people; kept while the pause lasts
+  bool ends_only_holds = false;  // with the duration 0: the queue's pause stays
 };
 inline constexpr size_t kPauseReasonBytesMax = 255;
 
@@ -256,7 +275,11 @@ struct PurgeQueueCommand {
   uint8_t states = 0xf;
   // Also ends every dedup window of the queue. Unique keys still end only with their jobs.
   bool forgets_keys = false;
+  // If CancelsMayAwaitLeases, the reserved jobs are cancelled as by a DeleteJobCommand instead.
+  // Code: kReserved if there are more than kPurgedLeasesMax of them.
+  bool awaits_leases = false;
 };
+inline constexpr uint64_t kPurgedLeasesMax = 10'000;
 
 // Creates the queue if need be and sets the options named by `fields` (option_table.h).
 struct PutQueueOptionsCommand {
@@ -454,6 +477,8 @@ struct SuccessorJob {
 // nothing. The outcome's first item is the lease's, and its code is the outcome's. If that is kOk,
 // an item for each follow-up comes after it. Codes without items: kOutboxFull, and
 // kInvalidArgument, also for a follow-up that would join the batch from another queue.
+// From kLevelOfLapsedLeases on, kDelete also accepts a lease that IsLapsedLease, unless the job has
+// rows that its worker has not seen.
 // Further codes of the first item, tested after the room: kTooManySteps, kChildWouldDeadlock.
 struct CompleteCommand {
   LeaseRef held = {};
@@ -473,6 +498,7 @@ struct CompleteCommand {
   std::optional<SuccessorJob> successor = std::nullopt;  // only with kDelete; adds a last item
   // Not logged: the service turns these into steps (server/engine/unread_messages.h).
   std::vector<uint32_t> unread_rows = {};
+  bool is_exhausted = false;  // with kBury, as in a BuryCommand
 };
 // A restart has no wait and no children. Its item code is kInvalidArgument while a child is open.
 inline bool IsRestart(const CompleteCommand& command) {
@@ -628,6 +654,9 @@ struct ConfigureQueueCommand {
   // Each job that is still in its first delay becomes ready at `created` plus `after`, unless that
   // delay is longer than both values. Ready jobs stay ready.
   std::optional<DelayChange> delay_change = std::nullopt;
+  // If the command makes the ttl longer or removes it, this acts as `retimes_ttl`, but shortens no
+  // job's life (Retiming::only_extends).
+  bool extends_ttl = false;
 };
 
 // The numbers are logged. kAwait, kRetry and kGiveUp need a valid lease, and the others do not.
@@ -680,6 +709,8 @@ struct UpdateGroupCommand {
   uint8_t fields = 0;           // OverrideField bits
   GroupOverrides overrides = {};
   uint64_t groups_max = kOverriddenGroupsMax;  // of the queue that have overrides
+  // The code is kQueueChanged if this sets a max_reserved other than 1 while IsOrderedByLimit.
+  bool keeps_order = false;
 };
 
 // Sends the cancels for parents that have ended (Travel::kEnding), whatever the outbox's limits.

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/types.h"
 #include "queue/model/feature_level.h"
@@ -15,26 +16,30 @@
 
 namespace holdfast {
 
-// The numbers are logged, as the bits of Rejections::causes.
+// The numbers are logged, as the bits of Rejections. A shard finds the causes that are marked as
+// retired only below kLevelOfGuards, because commands of older nodes can reject them.
 enum class WarningCause : uint8_t {
   kDelayBeyondTtl = 0,
   kJobWithoutGroup = 1,
   kDelayedJobOvertaken = 2,
-  kBatchSkipsDuplicate = 3,
+  kBatchSkipsDuplicate = 3,  // retired
   kFollowUpDropped = 4,
-  kJobRefused = 5,  // found only if it is rejected; otherwise the items say so
+  kJobRefused = 5,  // retired
   kBatchStaysFailed = 6,
-  kCancelBreaksOrder = 7,
+  kCancelBreaksOrder = 7,  // retired
   kCleanupPending = 8,
-  kDedupWindowEnded = 9,
-  // Only in a replay. The API counts it, because other frontends derive their ids and may add
-  // other details to a retry.
-  kRequestIdReused = 10,
+  kDedupWindowEnded = 9,  // retired
+  kRequestIdReused = 10,  // retired, and only older nodes find it
   kBuriedKeyTaken = 11,
   kMessagesUnread = 12,
   kStepsNearLimit = 13,
+  // These are only guards, so Rejections::causes never has them.
+  kDuplicateOfCancelledJob = 14,
+  kFifoJobWithoutGroup = 15,
 };
-inline constexpr size_t kWarningCauses = 14;
+inline constexpr size_t kWarningCauses = 16;
+// Rejections::causes has only the first ones.
+inline constexpr size_t kRejectableCauses = 14;
 // The bits of Rejections::causes that a shard knows below kLevelOfKeptKeys.
 inline constexpr uint32_t kCausesOfLevel8 = (1 << 10) - 1;
 
@@ -54,12 +59,22 @@ struct Rejections {
   // REQUIRES: there are causes, and the command names its jobs by id.
   bool is_dry_run = false;
 
-  bool Has(WarningCause cause) const { return (causes >> static_cast<int>(cause) & 1) != 0; }
-  void Add(WarningCause cause) { causes |= uint32_t{1} << static_cast<int>(cause); }
+  // The rest is only for an enqueue, from kLevelOfGuards on (queue/commands/admission.h).
+  bool is_guarded = false;  // the guards apply, and a reused request id fails
+  bool is_whole = false;    // it adds all its jobs or none
+  uint32_t accepted = 0;    // the causes of guards that do not apply. REQUIRES: is_guarded
+
+  static constexpr uint32_t BitOf(WarningCause cause) {
+    return uint32_t{1} << static_cast<int>(cause);
+  }
+  bool Has(WarningCause cause) const { return (causes & BitOf(cause)) != 0; }
+  void Add(WarningCause cause) { causes |= BitOf(cause); }
+  bool Guards(WarningCause cause) const { return is_guarded && (accepted & BitOf(cause)) == 0; }
   bool operator==(const Rejections&) const = default;
 };
 
 inline FeatureLevel LevelOfRejections(Rejections rejects) {
+  if (rejects.is_guarded || rejects.is_whole) return kLevelOfGuards;
   if (rejects.causes > kCausesOfLevel8) return kLevelOfKeptKeys;
   return rejects == Rejections() ? kFirstLevel : kLevelOfWarnings;
 }
@@ -68,6 +83,16 @@ inline FeatureLevel LevelOfRejections(Rejections rejects) {
 inline bool IsOrdered(const QueueOptions& options) {
   return options.group_runs ||
          (options.group_max_reserved == 1 && options.group_failure != GroupFailure::kNext);
+}
+
+// True if that order depends on each group's limit of one reserved job.
+inline bool IsOrderedByLimit(const QueueOptions& options) {
+  return IsOrdered(options) && !options.group_runs;
+}
+
+// True if each job needs a group, as in a FIFO queue of SQS.
+inline bool RequiresGroups(std::string_view queue, const QueueOptions& options) {
+  return queue.ends_with(".fifo") && IsOrdered(options);
 }
 
 // The times that decide whether a new job can ever run.

@@ -179,6 +179,21 @@ inline constexpr FeatureLevel kLevelOfKeptKeys(9);
 inline constexpr FeatureLevel kLevelOfSuccessors(9);
 // The cancel of a running job with a cleanup waits for its lease, whatever its queue's CancelMode.
 inline constexpr FeatureLevel kLevelOfLateCleanups(9);
+// A call that would lose or double work is rejected, and an enqueue can be all or nothing
+// (queue/commands/admission.h).
+inline constexpr FeatureLevel kLevelOfGuards(10);
+// A dedup key without a scope stands for work that will run or has run (naming_keys.h), and a kick
+// does not double a job (queue/commands/buried_keys.h).
+inline constexpr FeatureLevel kLevelOfLiveKeys(10);
+// Cancels, purges and dead letters keep the order of a group (CancelMode, GroupFailure).
+inline constexpr FeatureLevel kLevelOfKeptOrder(10);
+// A worker can finish a job after its lease has lapsed (Job::has_lapsed), mark its last attempt,
+// and get a backoff for plain releases.
+inline constexpr FeatureLevel kLevelOfLapsedLeases(10);
+// New batches are strict (batch_record.h).
+inline constexpr FeatureLevel kLevelOfStrictBatches(10);
+// A command can have a switch (server/engine/codec/command_switch.h).
+inline constexpr FeatureLevel kLevelOfSwitches(10);
 
 }  // namespace holdfast
 

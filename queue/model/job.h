@@ -158,10 +158,12 @@ enum class Ending : uint8_t {
 // How a job belongs to its batch. The numbers are stored. A *member* is in the batch's set, so a
 // cancel of the batch deletes it.
 enum class BatchTie : uint8_t {
-  kPending = 0,   // a member that the batch waits for
-  kFailed = 1,    // a member that has counted as failed: buried in a strict batch, or kicked
-  kNamed = 2,     // it has counted as failed, and only names the batch
-  kStopping = 3,  // the batch waits for it, but it is cancelled already (Job::is_cancelled)
+  kPending = 0,  // a member that the batch waits for
+  kFailed = 1,   // a member that has counted as failed: buried in a strict batch, or kicked
+  kNamed = 2,    // it has counted as failed, and only names the batch
+  // The batch waits for it, but does not cancel it. It is cancelled already (Job::is_cancelled), or
+  // was adopted by a batch that is strict by default.
+  kStopping = 3,
 };
 
 // A job's part in a workflow (workflow.h). All 0 for most jobs, and then not stored or hashed.
@@ -261,6 +263,9 @@ struct Job {
   bool is_cancelled : 1 = false;  // reserved, and finishes with its lease (CancelMode::kWait)
   BatchTie tie : 2 = BatchTie::kPending;
   bool has_own_ttl : 1 = false;  // no new retention of its queue applies to it (retiming.h)
+  // Its last delivered lease ended by expiry or with its holder, and its worker has not settled it
+  // since. Set from kLevelOfLapsedLeases on. Use IsLapsedLease.
+  bool has_lapsed : 1 = false;
   // When the current lease took a rate token, of its queue or its group. 0: it took none, or began
   // below kLevelOfExactReturns.
   LogTime charged = {};
@@ -288,6 +293,13 @@ inline constexpr uint8_t kUndeliveredMax = 7;
 inline bool IsLatestToken(const Job& job, LeaseToken token) {
   if (job.state == JobState::kReserved) return job.token == token;
   return job.attempts > 0 && job.undelivered < kUndeliveredMax &&
+         job.token.value() - job.undelivered == token.value();
+}
+
+// True if the worker with this token may still finish the job: its lease has lapsed, and the job
+// has not been delivered again. The job may be buried, or may have been kicked.
+inline bool IsLapsedLease(const Job& job, LeaseToken token) {
+  return job.has_lapsed && job.state != JobState::kReserved && job.undelivered < kUndeliveredMax &&
          job.token.value() - job.undelivered == token.value();
 }
 

@@ -61,9 +61,17 @@ struct JobSpec {
   // after `created` at the latest. Its `delay` then counts from `created`. Ignored without a dedup
   // key and kReplace, and if the job begins buried.
   LogDuration max_delay = {};
+  // Not logged: the codec derives it from the payload (ContentDigest). Use ContentOf.
+  uint64_t content_digest = 0;
   // Generated from queue/model/job_fields.toml (members). Do not edit.
   // End of generated code.
 };
+
+// Equal for jobs whose payloads differ only in their trace context or in what the server has added.
+// Valid for a job with DedupScope::kNaming, and for those of a guarded enqueue with a request id.
+inline uint64_t ContentOf(const JobSpec& spec) {
+  return spec.content_digest != 0 ? spec.content_digest : spec.payload_digest;
+}
 
 inline FirstWait FirstWaitOf(const JobSpec& spec) {
   if (spec.buried) return {};

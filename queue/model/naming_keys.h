@@ -8,6 +8,18 @@
 // keys that are derived from the real one. So every job holds one entry, and can end without
 // another row being read.
 //
+// From kLevelOfLiveKeys on, such a key stands for work that will run or has run (KeyNote):
+//
+//   - A job that is cancelled, purged or deleted by its ttl frees the key if it has never been
+//     handed out (Job::reserves is 0). Otherwise its window stays, with `was_cancelled`. So does
+//     that of a cancelled job whose lease continues. Every other end keeps the window as it is.
+//   - After the default window, a ready or delayed job that has never been handed out still stops a
+//     job with the same ContentOf that is not due earlier. Both jobs need OnRepeat::kKeep, and
+//     neither may be a tick, begin buried or have a window of its own. The queue must have had the
+//     default window at both enqueues, and must not have forgotten the key.
+//   - A job that is done passes the key to its follow-up in the same queue, unless that joins its
+//     batch, or has the same content and no delay.
+//
 // Bounds: kAliasesMax aliases for each key. For one more, the oldest job loses its name.
 // Pure.
 

@@ -315,9 +315,10 @@ inline constexpr std::tuple kOptionTable = {
         .name = "cancel_mode",
         .bit = 21,
         .level = kLevelOfCancelModes,
-        .range = {.words = {"now", "wait"}},
+        .range = {.words = {"now", "wait", "auto"}},
         .flag = "--cancel",
-        .help = "A cancel ends a running job at once, or waits until its handler has stopped",
+        .help = "A cancel ends a running job at once, or waits until its handler has stopped. "
+                "With auto, it waits if the queue is ordered or limits its reserved jobs",
         .label = "When a cancel ends a running job",
         .applies_to = "cancels from now on",
     },

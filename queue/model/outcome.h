@@ -53,9 +53,12 @@ enum class OutcomeCode : uint8_t {
   // With these two, the job is buried and nothing is added (workflow.h).
   kTooManySteps = 32,
   kChildWouldDeadlock = 33,
-  kWarningRejected = 34,  // see Rejections; there are no items
+  kWarningRejected = 34,  // see Rejections. As the code of an item: a guard
   kTooManyMessages = 35,
   kGroupFull = 36,  // group_max_jobs, or its override
+  // Of a whole enqueue: its new jobs exceed a limit of the queue or a group even if that is empty.
+  kNeverFits = 37,
+  kRequestIdReused = 38,  // for other jobs. The number names the first call's first job
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -77,6 +80,17 @@ inline ItemOutcome GroupFullAt(uint64_t limit) {
   return {.code = OutcomeCode::kGroupFull, .job = {}, .due = LogTime::FromMicros(limit)};
 }
 inline uint64_t LimitOfFullGroup(const ItemOutcome& item) { return item.due.micros(); }
+
+// An item with kWarningRejected holds its guard there. `job`: the one that it is about, or 0.
+inline ItemOutcome GuardedItem(WarningCause cause, JobId job = {}) {
+  return {.code = OutcomeCode::kWarningRejected,
+          .job = job,
+          .due = LogTime::FromMicros(static_cast<uint64_t>(cause))};
+}
+// For an item of an enqueue. Of a kick, it is always the guard against doubles.
+inline WarningCause GuardOfItem(const ItemOutcome& item) {
+  return static_cast<WarningCause>(item.due.micros());
+}
 
 // One leased job.
 struct Grant {

@@ -25,7 +25,7 @@ class OutcomeNumber {
   static OutcomeNumber OfJobs(uint64_t jobs) { return OutcomeNumber(jobs); }
   uint64_t jobs() const { return value_ % kOneSleeper; }
   void AddJobs(uint64_t jobs) { value_ += jobs; }
-  // The sleeping workflows that a kick has skipped.
+  // The jobs that a kick has skipped: sleeping workflows, or buried jobs that it would double.
   uint32_t sleepers() const { return static_cast<uint32_t>(value_ / kOneSleeper); }
   void AddSleepers(uint32_t sleepers) { value_ += sleepers * kOneSleeper; }
 
@@ -55,6 +55,18 @@ class OutcomeNumber {
   static OutcomeNumber OfPendingToken(LeaseToken token) { return OutcomeNumber(token.value()); }
   LeaseToken pending_token() const { return LeaseToken(value_); }
 
+  // Of a whole enqueue with OutcomeCode::kGroupFull: the place of the job in the command, and the
+  // limit of its group.
+  static OutcomeNumber OfFullGroup(size_t place, uint64_t limit) {
+    return OutcomeNumber(limit << kPlaceBits | place);
+  }
+  size_t refused_place() const { return value_ % (uint64_t{1} << kPlaceBits); }
+  uint64_t group_limit() const { return value_ >> kPlaceBits; }
+
+  // Of OutcomeCode::kRequestIdReused. 0: the first call added no job.
+  static OutcomeNumber OfFirstJob(JobId job) { return OutcomeNumber(job.value()); }
+  JobId first_job() const { return JobId(value_); }
+
   // The cause of OutcomeCode::kWarningRejected, if it is known.
   static OutcomeNumber OfCause(WarningCause cause) {
     return OutcomeNumber(static_cast<uint64_t>(cause));
@@ -74,6 +86,7 @@ class OutcomeNumber {
   bool operator==(const OutcomeNumber&) const = default;
 
  private:
+  static constexpr int kPlaceBits = 10;
   static constexpr uint64_t kOneSleeper = uint64_t{1} << 48;
 
   explicit OutcomeNumber(uint64_t value) : value_(value) {}

@@ -44,14 +44,23 @@ enum class ExpiryAction : uint8_t { kBury = 0, kDelete = 1 };
 enum class GroupFailure : uint8_t {
   kNext = 0,  // they go on
   kWait = 1,  // they wait while it is delayed
-  kStop = 2,  // they also wait while any job of the group is buried
+  // They also wait while any job of the group is buried. From kLevelOfKeptOrder on, such a job does
+  // not become a dead letter.
+  kStop = 2,
 };
 
 // When a reserved job ends after a cancel.
 enum class CancelMode : uint8_t {
   kNow = 0,
   kWait = 1,  // with its lease, however that ends. Until then it keeps its group and its batch
+  // From kLevelOfKeptOrder on, as kWait if the queue has a max_reserved, or if the job has a group
+  // and the queue is ordered or has a group_max_reserved. Otherwise as kNow.
+  kAuto = 2,
 };
+
+// As it is stored and hashed. Before kLevelOfKeptOrder, 0 was both the default and kNow. The
+// function is its own inverse.
+constexpr uint8_t StoredCancelMode(uint8_t mode) { return static_cast<uint8_t>(2 - mode); }
 
 // What the API accepts, for a queue and for a job.
 inline constexpr LogDuration kLeaseShortest = LogDuration::Millis(1);
@@ -112,7 +121,7 @@ struct QueueOptions {
   bool dead_letter_must_exist = false;
   // A job that arrived as a dead letter becomes one again when it runs out of attempts here.
   bool dead_letter_chain = false;
-  CancelMode cancel_mode = CancelMode::kNow;
+  CancelMode cancel_mode = CancelMode::kAuto;
   // From so many attempts on, a job returns to the back of its queue (back_places.h). 0: never.
   uint64_t back_after_attempts = 0;
   // A group with so many reserved jobs yields to less busy ones (group_rules.h). 0: never.

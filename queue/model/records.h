@@ -92,11 +92,23 @@ struct Retiming {
   LogTime delay_changed = {};      // the first change of the delay in this pass
   LogTime last_due = {};           // jobs created up to then were due at a change, and stay so
   RetimingStage stage = RetimingStage::kReserved;
-  SetKey next = {};     // where the pass continues in that stage's set
-  LogTime served = {};  // the last step of the pass
+  SetKey next = {};           // where the pass continues in that stage's set
+  LogTime served = {};        // the last step of the pass
+  bool only_extends = false;  // `ttl` shortens no job's life
 
   bool operator==(const Retiming&) const = default;
 };
+
+// `stage` and `only_extends`, as they are stored.
+inline uint8_t PackedStageOf(const Retiming& rule) {
+  return static_cast<uint8_t>(static_cast<int>(rule.stage) | (rule.only_extends ? 0x80 : 0));
+}
+// False if there is no such stage.
+inline bool SetPackedStage(uint8_t packed, Retiming* rule) {
+  rule->stage = static_cast<RetimingStage>(packed & 0x7f);
+  rule->only_extends = (packed & 0x80) != 0;
+  return rule->stage <= RetimingStage::kOverdue;
+}
 
 struct QueueRecord {
   QueueId id;
@@ -175,6 +187,23 @@ inline bool HasLevel5Fields(const QueueRecord& queue) {
          queue.options.alert_age != LogDuration() || queue.paused_since != LogTime();
 }
 
+// What the entry of a naming key knows about its job, from kLevelOfLiveKeys on (naming_keys.h). All
+// 0 for other entries, and then not stored.
+struct KeyNote {
+  static constexpr uint64_t ContentBitsOf(uint64_t content) { return content >> 2; }
+
+  uint64_t content : 62 = 0;         // ContentBitsOf its job, while that holds the entry
+  uint64_t outlasts_window : 1 = 0;  // it stops equal jobs for as long as its job has not started
+  uint64_t was_cancelled : 1 = 0;    // its job had started, and was then removed without finishing
+
+  // As it is stored.
+  uint64_t Pack() const {
+    return uint64_t{content} << 2 | uint64_t{outlasts_window} << 1 | uint64_t{was_cancelled};
+  }
+  static KeyNote Unpack(uint64_t bits) { return {bits >> 2, (bits >> 1) & 1, bits & 1}; }
+  bool operator==(const KeyNote&) const = default;
+};
+
 struct DedupRecord {
   QueueId queue;
   std::string key;
@@ -182,6 +211,7 @@ struct DedupRecord {
   LogTime expires;  // Never(): its job holds it, and frees it
   // Not 0: the job holds it with DedupScope::kNaming, and it stops duplicates only until then.
   LogTime window_end = {};
+  KeyNote note = {};
 };
 struct DedupRef {
   QueueId queue;

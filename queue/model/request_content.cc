@@ -14,6 +14,11 @@ uint64_t RequestContentOf(const Command& command, FeatureLevel level) {
   if (enqueue == nullptr || enqueue->edits != JobId() || level < kLevelOfRequestContents) return 0;
   // Delays are left out, because a retry may compute them again from a fixed time.
   RecordHash hash(0);
+  if (level >= kLevelOfGuards) {
+    if (!command.rejects.is_guarded) return 0;
+    for (const JobSpec& spec : enqueue->jobs) hash.Add(ContentOf(spec), 0);
+    return (hash.Finish() | 3) - 1;
+  }
   for (const JobSpec& spec : enqueue->jobs) hash.Add(spec.payload_digest, spec.payload_size_bytes);
   return hash.Finish() | 1;
 }

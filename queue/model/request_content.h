@@ -13,8 +13,12 @@
 namespace holdfast {
 
 // A hash of an enqueue's payloads. It is stored, so it can never change. 0 for other commands, for
-// an id in a slot or a series, and below kLevelOfRequestContents.
+// an id in a slot or a series, and below kLevelOfRequestContents. From kLevelOfGuards on, it is 0
+// unless the enqueue is guarded, and covers each job's ContentOf.
 uint64_t RequestContentOf(const Command& command, FeatureLevel level);
+
+// False for a hash from below kLevelOfGuards, which differs if a retry has a new trace context.
+inline bool IsComparableContent(uint64_t content) { return content != 0 && content % 2 == 0; }
 
 }  // namespace holdfast
 

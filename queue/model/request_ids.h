@@ -37,6 +37,7 @@ struct RequestIdentity {
   // highest number is remembered, and lower ones are refused with kOutcomeForgotten.
   uint64_t digest_high = 0;
   uint64_t digest_low = 0;
+  // At most kRequestLifetimeMax. In a series, and from kLevelOfGuards on, kSeriesLifetimeMax.
   LogDuration lifetime = kRequestLifetimeMax;
   // Only with a digest, and not in a series. The digest then finds an execution that was logged
   // without the slot, below kLevelOfRequestSlots.

@@ -18,7 +18,7 @@ Job WithNewRetention(Job job, const Retiming& rule) {
   if (job.id >= rule.ttl_end || job.has_own_ttl) return job;
   const LogTime start = MutantIs(Mutant::kRetentionCountsFromChange) ? rule.served : job.created;
   const LogTime expires = EndOfTtl(start, rule.ttl);
-  if (expires == job.expires) return job;
+  if (expires == job.expires || (rule.only_extends && expires < job.expires)) return job;
   if (MutantIs(expires > job.expires ? Mutant::kRetentionSkipsWaiting
                                      : Mutant::kShorterRetentionIgnored)) {
     return job;

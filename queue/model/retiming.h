@@ -23,6 +23,11 @@
 
 namespace holdfast {
 
+// A ttl of 0 means none.
+inline bool IsLongerTtl(LogDuration ttl, LogDuration than) {
+  return than != LogDuration() && (ttl == LogDuration() || ttl > than);
+}
+
 inline bool IsRetiming(const QueueRecord& queue) { return !queue.retiming.empty(); }
 // True while the queue hands out nothing because of a new delay.
 inline bool AwaitsNewDelay(const QueueRecord& queue) {

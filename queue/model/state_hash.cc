@@ -56,6 +56,8 @@ void AddOptionValue(uint32_t bit, const Value& value, RecordHash* hash) {
     hash->Add(bit, 0).Add(Pair(value.jobs, value.burst), Bits(value.period));
   } else if constexpr (std::is_same_v<Value, QueueLabels>) {
     hash->Add(bit, value.hash());
+  } else if constexpr (std::is_same_v<Value, CancelMode>) {
+    hash->Add(bit, StoredCancelMode(static_cast<uint8_t>(value)));
   } else {
     hash->Add(bit, static_cast<uint64_t>(value));
   }
@@ -93,7 +95,7 @@ void AddRetiming(const Retiming& retiming, RecordHash* hash) {
       .Add(Bits(retiming.earlier_delay), static_cast<uint64_t>(retiming.stage))
       .Add(Bits(retiming.delay_changed), Bits(retiming.last_due))
       .Add(retiming.next.key, retiming.next.id)
-      .Add(Bits(retiming.served), 0);
+      .Add(Bits(retiming.served), retiming.only_extends ? 1 : 0);
 }
 
 // Out of line, so that HashOf needs few registers.
@@ -131,7 +133,8 @@ RecordHash& RecordHash::Add(std::string_view bytes) {
 }
 
 uint64_t HashOf(const Job& job) {
-  const uint32_t words = (static_cast<uint32_t>(job.has_own_ttl) << 24) |
+  const uint32_t words = (static_cast<uint32_t>(job.has_lapsed) << 25) |
+                         (static_cast<uint32_t>(job.has_own_ttl) << 24) |
                          (static_cast<uint32_t>(job.key_scope) << 16) |
                          (static_cast<uint32_t>(job.state) << 8) |
                          static_cast<uint32_t>(job.buried_reason);
@@ -232,11 +235,12 @@ uint64_t HashOf(const GroupRecord& record) {
 }
 
 uint64_t HashOf(const DedupRecord& record) {
-  return RecordHash(3)
-      .Add(record.key)
+  RecordHash hash(3);
+  hash.Add(record.key)
       .Add(record.queue.value(), record.job.value())
-      .Add(Bits(record.expires), Bits(record.window_end))
-      .Finish();
+      .Add(Bits(record.expires), Bits(record.window_end));
+  if (record.note != KeyNote()) hash.Add(1, record.note.Pack());
+  return hash.Finish();
 }
 
 uint64_t HashOf(const Outcome& outcome) {
@@ -341,7 +345,9 @@ uint64_t HashOf(ShardId peer, const ChannelRow& row) {
 
 uint64_t HashOf(BatchId id, const BatchRow& row) {
   RecordHash hash(19);
-  if (row.has_ties()) hash.Add(row.failed_members, row.stopping).Add(row.is_strict, 0);
+  if (row.has_ties()) {
+    hash.Add(row.failed_members, row.stopping).Add(row.is_strict, row.is_strict_by_default);
+  }
   return hash.Add(row.queue)
       .Add(row.name)
       .Add(id.value(), Pair(static_cast<uint32_t>(row.state), row.cancel_requested ? 1 : 0))

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/mutant.h"
 #include "base/types.h"
+#include "queue/model/command_warning.h"
 
 namespace holdfast {
 namespace {
@@ -15,10 +16,19 @@ constexpr char kChildKeyMark = '\xff';
 
 }  // namespace
 
+bool CancelsMayAwaitLeases(const QueueOptions& options) {
+  if (options.cancel_mode != CancelMode::kAuto) return options.cancel_mode == CancelMode::kWait;
+  return options.max_reserved != 0 || options.group_max_reserved != 0 || IsOrdered(options);
+}
+
 bool CancelAwaitsLease(const Job& job, const QueueOptions& options, FeatureLevel level) {
-  return options.cancel_mode == CancelMode::kWait ||
-         (job.flow.has_on_abort != 0 && level >= kLevelOfLateCleanups &&
-          !MutantIs(Mutant::kCleanupOvertakesStep));
+  if (options.cancel_mode == CancelMode::kWait) return true;
+  if (level >= kLevelOfKeptOrder && CancelsMayAwaitLeases(options) &&
+      (options.max_reserved != 0 || HasGroup(job)) && !MutantIs(Mutant::kCancelFreesOrderedGroup)) {
+    return true;
+  }
+  return job.flow.has_on_abort != 0 && level >= kLevelOfLateCleanups &&
+         !MutantIs(Mutant::kCleanupOvertakesStep);
 }
 
 FlowMarks MarksAtEnd(const Job& job, Ending ending, CancelMode mode) {

@@ -209,6 +209,9 @@ inline bool StaysBuried(const Job& job, const QueueOptions& options) {
          (HasGroup(job) && options.group_failure == GroupFailure::kStop);
 }
 
+// True if the queue's options make the cancels of some reserved jobs wait, from kLevelOfKeptOrder
+// on.
+bool CancelsMayAwaitLeases(const QueueOptions& options);
 // True if a cancel of this reserved job waits for the end of its lease.
 bool CancelAwaitsLease(const Job& job, const QueueOptions& options, FeatureLevel level);
 

@@ -102,6 +102,7 @@ void BatchTable::Amend(BatchNode* batch, const BatchChange& change) {
   BatchRow& row = Change(batch);
   if (change.keep != LogDuration()) row.keep = change.keep;
   row.is_strict |= change.strict;
+  row.is_strict_by_default &= !change.strict;
   if (!change.has_follow_up()) return;
   Unindex(batch);
   if (!change.on_success.empty()) row.on_success = change.on_success;

@@ -37,7 +37,8 @@ struct BatchNode {
 
 // The tie of a buried job.
 inline BatchTie BuriedTieIn(const BatchRow& batch) {
-  return batch.is_strict && batch.state < BatchState::kEnded ? BatchTie::kFailed : BatchTie::kNamed;
+  const bool cancels_it = batch.is_strict && !batch.is_strict_by_default;
+  return cancels_it && batch.state < BatchState::kEnded ? BatchTie::kFailed : BatchTie::kNamed;
 }
 
 class BatchTable {

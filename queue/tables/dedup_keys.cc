@@ -13,12 +13,12 @@ constexpr size_t kAbsentKeysMax = 65536;
 }  // namespace
 
 void DedupKeys::Add(QueueState* queue, std::string_view key, JobId job, LogTime expires,
-                    LogTime window_end) {
+                    LogTime window_end, KeyNote note) {
   if (queue->dedup == nullptr) queue->dedup = std::make_unique<DedupTable>();
   const Key place(queue->record.id, key);
   MarkChanged(place, nullptr);
   absent_.erase(place);
-  queue->dedup->Add(key, job, expires, window_end);
+  queue->dedup->Add(key, job, expires, window_end, note);
   ++queue->record.dedup_count;
   tables_->queues.LowerDeadline(queue, expires);
 }
@@ -47,8 +47,17 @@ void DedupKeys::Release(QueueState* queue, JobId job, LogTime now) {
   if (window_end <= now || MutantIs(Mutant::kWindowEndsWithJob))
     return Remove(queue, KeyPlaceOf(job));
   const std::string key = item.first;
+  const KeyNote note = {.was_cancelled = item.second.note.was_cancelled};
   Remove(queue, KeyPlaceOf(job));
-  Add(queue, key, job, window_end);
+  Add(queue, key, job, window_end, LogTime(), note);
+}
+
+void DedupKeys::NoteCancelled(QueueState* queue, JobId job) {
+  auto [key, entry] = queue->dedup->At(KeyPlaceOf(job));
+  if (entry.window_end == LogTime()) return;
+  entry.note.was_cancelled = 1;
+  Remove(queue, KeyPlaceOf(job));
+  Add(queue, key, job, entry.expires, entry.window_end, entry.note);
 }
 
 void DedupKeys::MarkChanged(const Key& key, const DedupTable::Entry* before) {

@@ -30,13 +30,15 @@ class DedupKeys {
 
   // REQUIRES: the queue has no such key.
   void Add(QueueState* queue, std::string_view key, JobId job, LogTime expires,
-           LogTime window_end = {});
+           LogTime window_end = {}, KeyNote note = {});
   // Removes the entry at a place of the queue's order. REQUIRES: it is in memory.
   void Remove(QueueState* queue, SetKey place);
   // Same for a queue that was deleted; `ref` names its purged set.
   void RemovePurged(const SetRef& ref, SetKey place);
   // Removes the entry that the job holds. What is left of its window stays.
   void Release(QueueState* queue, JobId job, LogTime now);
+  // Sets KeyNote::was_cancelled in the entry that the job holds, unless that is an alias.
+  void NoteCancelled(QueueState* queue, JobId job);
 
   // A durable entry comes into memory, unless it has ended meanwhile.
   void Load(const DedupRecord& record);

@@ -42,14 +42,15 @@ SetKey DedupTable::Erase(std::string_view key) {
   return place;
 }
 
-void DedupTable::Add(std::string_view key, JobId job, LogTime expires, LogTime window_end) {
-  const Entry entry{job, expires, window_end, true};
+void DedupTable::Add(std::string_view key, JobId job, LogTime expires, LogTime window_end,
+                     KeyNote note) {
+  const Entry entry{job, expires, window_end, note, true};
   Insert(key, entry);
   order_.Add(PlaceOf(entry));
 }
 
 void DedupTable::Load(const DedupRecord& record) {
-  const Entry entry{record.job, record.expires, record.window_end, false};
+  const Entry entry{record.job, record.expires, record.window_end, record.note, false};
   Insert(record.key, entry);
   order_.Load(PlaceOf(entry));
 }

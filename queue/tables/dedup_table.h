@@ -27,6 +27,7 @@ class DedupTable {
     JobId job;
     LogTime expires;
     LogTime window_end = {};  // as in DedupRecord
+    KeyNote note = {};
     bool unflushed = false;
   };
   using Item = std::pair<const std::string, Entry>;
@@ -40,7 +41,7 @@ class DedupTable {
     return SetKey{entry.expires.micros(), entry.job.value()};
   }
   static DedupRecord RecordOf(QueueId queue, const std::string& key, const Entry& entry) {
-    return {queue, key, entry.job, entry.expires, entry.window_end};
+    return {queue, key, entry.job, entry.expires, entry.window_end, entry.note};
   }
 
   // nullptr if it is not in memory.
@@ -50,7 +51,7 @@ class DedupTable {
   const Item& At(SetKey place) const;
 
   // A new member. REQUIRES: neither key nor job has an entry.
-  void Add(std::string_view key, JobId job, LogTime expires, LogTime window_end);
+  void Add(std::string_view key, JobId job, LogTime expires, LogTime window_end, KeyNote note);
   // A cold member comes into memory. REQUIRES: not in memory.
   void Load(const DedupRecord& record);
   // REQUIRES: in memory.

@@ -29,30 +29,51 @@ void AppendWarningMessage(const WarningKind& kind, std::string_view queue, std::
 
 }  // namespace
 
-CallWarnings::CallWarnings(const rpc::Call* call)
-    : rejected_codes_(call->Metadata(kRejectWarningsHeader)) {}
+CallWarnings::CallWarnings(const rpc::Call* call, FeatureLevel level)
+    : rejected_codes_(call->Metadata(kRejectWarningsHeader)),
+      accepted_codes_(call->Metadata(kAcceptHeader)),
+      has_guards_(level >= kLevelOfGuards) {}
 
 void CallWarnings::Add(const WarningKind& kind, std::string_view queue, const std::string& detail) {
-  const auto is_same = [&](const Found& one) { return one.kind == &kind && one.queue == queue; };
+  if (kind.is_guard) return AddGuard(kind, queue, detail);
+  AddFound({&kind, std::string(queue), kind.Message(detail)}, detail);
+}
+
+void CallWarnings::AddGuard(const WarningKind& kind, std::string_view queue,
+                            const std::string& detail) {
+  if (ListsWarning(accepted_codes_, kind)) return;
+  AddFound({&kind, std::string(queue), kind.Message(detail), has_guards_}, detail);
+}
+
+void CallWarnings::AddFound(Found found, const std::string& detail) {
+  const auto is_same = [&](const Found& one) {
+    return one.kind == found.kind && one.queue == found.queue;
+  };
   if (std::ranges::any_of(found_, is_same)) return;
-  Found found = {&kind, std::string(queue), kind.Message(detail)};
   // Search only the table's text, because the detail may quote the caller's words.
   constexpr std::string_view kPlaceholder = "QUEUE";
   if (const size_t at = found.message.find(kPlaceholder, detail.size());
-      at != std::string::npos && !queue.empty()) {
+      at != std::string::npos && !found.queue.empty()) {
     found.message.replace(at, kPlaceholder.size(), ShellWord(found.queue));
   }
-  if (!rejected_.has_value() && Rejects(kind)) rejected_ = found;
+  if (!rejected_.has_value() && (found.is_guard || Rejects(*found.kind))) rejected_ = found;
   if (found_.size() < kWarningsPerCallMax) found_.push_back(std::move(found));
 }
 
 bool CallWarnings::Rejects(const WarningKind& kind) const {
-  return kind.is_rejectable && ListsWarning(rejected_codes_, kind);
+  return Guards(kind) || (kind.is_rejectable && ListsWarning(rejected_codes_, kind) &&
+                          !ListsWarning(accepted_codes_, kind));
+}
+
+bool CallWarnings::IsUnaccepted(const WarningKind& kind) const {
+  return has_guards_ && !ListsWarning(accepted_codes_, kind);
 }
 
 std::optional<Failure> CallWarnings::Rejection() const {
   if (!rejected_.has_value()) return std::nullopt;
   NoteWarning(*rejected_->kind, rejected_->queue);
+  if (rejected_->is_guard)
+    return GuardFailure(*rejected_->kind, rejected_->queue, rejected_->message);
   return RejectionFailure(*rejected_->kind, rejected_->queue, rejected_->message);
 }
 
@@ -75,10 +96,26 @@ bool ListsWarning(std::string_view codes, const WarningKind& kind) {
 Rejections RejectionsOf(const rpc::Call* call) {
   const std::string_view codes = call->Metadata(kRejectWarningsHeader);
   Rejections rejects;
-  for (size_t i = 0; i < kWarningCauses && !codes.empty(); ++i) {
+  for (size_t i = 0; i < kRejectableCauses && !codes.empty(); ++i) {
     const auto cause = static_cast<WarningCause>(i);
-    const WarningKind& kind = WarningKindOf(cause);
-    if (kind.is_rejectable && ListsWarning(codes, kind)) rejects.Add(cause);
+    const WarningKind* const kind = WarningKindOf(cause);
+    if (kind != nullptr && kind->is_rejectable && ListsWarning(codes, *kind) &&
+        !ListsWarning(call->Metadata(kAcceptHeader), *kind)) {
+      rejects.Add(cause);
+    }
+  }
+  return rejects;
+}
+
+Rejections GuardsOfEnqueue(const rpc::Call* call) {
+  Rejections rejects = RejectionsOf(call);
+  rejects.is_guarded = true;
+  const std::string_view codes = call->Metadata(kAcceptHeader);
+  if (codes.empty()) return rejects;
+  for (const WarningCause cause :
+       {WarningCause::kDelayBeyondTtl, WarningCause::kDuplicateOfCancelledJob,
+        WarningCause::kFifoJobWithoutGroup}) {
+    if (ListsWarning(codes, *WarningKindOf(cause))) rejects.accepted |= Rejections::BitOf(cause);
   }
   return rejects;
 }
@@ -99,9 +136,8 @@ void AppendWarning(const v1::CallWarning& warning, WarningMessages* out) {
 
 void FillWarnings(const std::vector<CommandWarning>& warnings, WarningMessages* out) {
   for (const auto& [cause, queue] : warnings) {
-    const WarningKind& kind = WarningKindOf(cause);
-    if (cause == WarningCause::kRequestIdReused) NoteWarning(kind, queue);
-    AppendWarningMessage(kind, queue, kind.Message(""), out);
+    const WarningKind* const kind = WarningKindOf(cause);
+    if (kind != nullptr) AppendWarningMessage(*kind, queue, kind->Message(""), out);
   }
 }
 

@@ -43,8 +43,10 @@ Failure FailureOfRejected(const Outcome& outcome) {
   if (outcome.warnings.empty() && !cause.has_value()) return FailureOf(outcome.code);
   const CommandWarning first =
       outcome.warnings.empty() ? CommandWarning{cause.value()} : outcome.warnings.front();
-  const WarningKind& kind = WarningKindOf(first.cause);
-  return RejectionFailure(kind, first.queue, kind.Message(""));
+  const WarningKind* const kind = WarningKindOf(first.cause);
+  if (kind == nullptr) return FailureOf(outcome.code);
+  const bool is_guard = kind->is_guard || first.cause == WarningCause::kFifoJobWithoutGroup;
+  return (is_guard ? GuardFailure : RejectionFailure)(*kind, first.queue, kind->Message(""));
 }
 
 }  // namespace
@@ -132,6 +134,17 @@ Failure RejectionFailure(const WarningKind& kind, std::string_view queue,
   return {.answer = &AnswerFor(OutcomeCode::kWarningRejected),
           .message = absl::StrCat("Nothing was done, because the client rejects this warning",
                                   place, ": ", message, " [", std::string(kind.code), "]"),
+          .warning = &kind};
+}
+
+Failure GuardFailure(const WarningKind& kind, std::string_view queue, const std::string& message) {
+  const std::string code(kind.code);
+  return {.answer = &AnswerFor(OutcomeCode::kWarningRejected),
+          .message =
+              absl::StrCat("Nothing was done", queue.empty() ? "" : " in queue ",
+                           std::string(queue), ". ", message, " To go ahead anyway, use --accept ",
+                           code, ", or give that code in the client's option accept or the header ",
+                           kAcceptHeader, ". [", code, "]"),
           .warning = &kind};
 }
 

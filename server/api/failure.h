@@ -62,6 +62,8 @@ Failure FailureOf(const absl::Status& status, absl::Duration retry_after = absl:
 // WARNING_REJECTED. `message`: that of the warning.
 Failure RejectionFailure(const WarningKind& kind, std::string_view queue,
                          const std::string& message);
+// The same for a guard. It also says how to accept that.
+Failure GuardFailure(const WarningKind& kind, std::string_view queue, const std::string& message);
 // The node is draining for a stop.
 Failure DrainingFailure();
 

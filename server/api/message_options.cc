@@ -136,6 +136,11 @@ class OptionField {
   void Fill(Enum value, v1::Queue* out) const {
     reflection_->SetEnumValue(out, field_, static_cast<int>(value) + 1);
   }
+  // Clients from before CANCEL_MODE_AUTO know only its absence.
+  void Fill(CancelMode value, v1::Queue* out) const {
+    reflection_->SetEnumValue(out, field_,
+                              value == CancelMode::kAuto ? 0 : static_cast<int>(value) + 1);
+  }
   void Fill(const std::string& value, v1::Queue* out) const {
     reflection_->SetString(out, field_, value);
   }

@@ -93,14 +93,21 @@ constexpr Answer kOutcomes[] = {
      "A child would wait behind its parent in an ordered group, so the job was buried. Give the "
      "child another queue or group."},
     {Code::kFailedPrecondition, "WARNING_REJECTED", "-", 409,
-     "The call would get a warning that its client rejects; nothing was done."},
+     "A guard has stopped the call, or it would get a warning that its client rejects; nothing was "
+     "done."},
     {Code::kResourceExhausted, "TOO_MANY_MESSAGES", "-", 507,
      "The job has 1000 unread messages, or its steps are at their limit; nothing was done. Only "
      "a restart makes room for more steps. `holdfast why` shows what the job waits for."},
     {Code::kResourceExhausted, "QUEUE_FULL_JOBS", "OUT_OF_MEMORY", 507,
      "The job's group holds as many jobs as group_max_jobs allows.", kQueuePauseMs},
+    {Code::kInvalidArgument, "INVALID_FIELD", "BAD_FORMAT", 400,
+     "These jobs exceed the queue's max_jobs, max_bytes or group_max_jobs by themselves, so they "
+     "can "
+     "never fit; nothing was done. Send less in one call, or raise the limit."},
+    {Code::kInvalidArgument, "INVALID_FIELD", "BAD_FORMAT", 400,
+     "The request_id was used before, for other jobs; nothing was done."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kGroupFull) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kRequestIdReused) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

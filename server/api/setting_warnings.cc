@@ -47,10 +47,6 @@ SettingWarnings RetryWarnings(const v1::RetryPolicy& given, const RetryPolicy& b
   return {{&kWarnRetryWithoutBackoff, ""}};
 }
 
-bool IsOrderedByLimit(const QueueOptions& options) {
-  return IsOrdered(options) && !options.group_runs;
-}
-
 SettingWarnings GroupLimitWarnings(const QueueOptions& options, std::string_view group,
                                    const GroupOverrides& overrides) {
   const uint64_t limit = overrides.max_reserved.value_or(1);

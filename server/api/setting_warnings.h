@@ -35,8 +35,6 @@ bool OmitsBackoff(const v1::RetryPolicy& given);
 // `before`: the policy in force.
 SettingWarnings RetryWarnings(const v1::RetryPolicy& given, const RetryPolicy& before);
 
-// Whether the order of the queue's groups depends on their limit of 1.
-bool IsOrderedByLimit(const QueueOptions& options);
 SettingWarnings GroupLimitWarnings(const QueueOptions& options, std::string_view group,
                                    const GroupOverrides& overrides);
 

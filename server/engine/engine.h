@@ -516,6 +516,7 @@ struct EngineInfo {
   uint32_t payload_size_bytes_max = 0;  // bound on one job's encoded payload
   bool serving = false;                 // all shards accept commands
   WallShift wall_shift = {};            // valid as long as the engine
+  FeatureLevel level = kNewestLevel;    // the cluster's, as far as this node knows
 };
 
 class Engine {

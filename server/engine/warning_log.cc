@@ -14,12 +14,22 @@ namespace holdfast {
 namespace {
 
 // By WarningCause's numbers.
-constexpr const WarningKind* kKindsOfCauses[] = {
-    &kWarnDelayBeyondTtl,      &kWarnJobWithoutGroup,   &kWarnDelayedJobOvertaken,
-    &kWarnBatchSkipsDuplicate, &kWarnFollowUpDropped,   &kWarnJobRefused,
-    &kWarnBatchStaysFailed,    &kWarnCancelBreaksOrder, &kWarnCleanupPending,
-    &kWarnDedupWindowEnded,    &kWarnRequestIdReused,   &kWarnBuriedKeyTaken,
-    &kWarnMessagesUnread,      &kWarnStepsNearLimit};
+constexpr const WarningKind* kKindsOfCauses[] = {&kWarnDelayBeyondTtl,
+                                                 &kWarnJobWithoutGroup,
+                                                 &kWarnDelayedJobOvertaken,
+                                                 nullptr,
+                                                 &kWarnFollowUpDropped,
+                                                 nullptr,
+                                                 &kWarnBatchStaysFailed,
+                                                 nullptr,
+                                                 &kWarnCleanupPending,
+                                                 nullptr,
+                                                 nullptr,
+                                                 &kWarnBuriedKeyTaken,
+                                                 &kWarnMessagesUnread,
+                                                 &kWarnStepsNearLimit,
+                                                 &kWarnDuplicateOfCancelledJob,
+                                                 &kWarnJobWithoutGroup};
 static_assert(std::size(kKindsOfCauses) == kWarningCauses);
 
 struct WarningTally {
@@ -36,8 +46,8 @@ WarningTally& TallyOfWarning(const WarningKind& kind) {
 
 }  // namespace
 
-const WarningKind& WarningKindOf(WarningCause cause) {
-  return *kKindsOfCauses[static_cast<size_t>(cause)];
+const WarningKind* WarningKindOf(WarningCause cause) {
+  return kKindsOfCauses[static_cast<size_t>(cause)];
 }
 
 void NoteWarning(const WarningKind& kind, std::string_view queue, std::string_view detail) {

@@ -14,7 +14,8 @@
 
 namespace holdfast {
 
-const WarningKind& WarningKindOf(WarningCause cause);
+// nullptr if the cause is retired.
+const WarningKind* WarningKindOf(WarningCause cause);
 
 // REQUIRES: `kind` is a row of the table, and `queue` is a valid name or empty.
 // `detail` is logged, so it must not quote the caller.

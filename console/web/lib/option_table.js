@@ -97,7 +97,7 @@ export const OPTIONS = [
     name: 'cancel_mode',
     kind: 'choice',
     label: 'When a cancel ends a running job',
-    words: ['now', 'wait'],
+    words: ['now', 'wait', 'auto'],
     prefix: 'CANCEL_MODE_',
   },
   {

@@ -7,6 +7,7 @@ holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
     private = [
         "command_levels.h",
+        "command_switch.h",
         "job_spec_codec.h",
         "list_codec.h",
         "outbox_command_codec.h",

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/engine/codec/command_levels.h"
+#include "server/engine/codec/command_switch.h"
 #include "server/engine/codec/command_tail.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
@@ -22,6 +23,7 @@
 namespace holdfast {
 namespace {
 
+using command_tail::HasSwitchByte;
 using command_tail::kHeadBytesMin;
 using command_tail::PutTail;
 using command_tail::TakeLevel;
@@ -141,9 +143,8 @@ bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
     return false;
   }
   if ((flags & kHasLifetime) != 0) {
-    const LogDuration longest = request->in_series() ? kSeriesLifetimeMax : kRequestLifetimeMax;
     if (!request->has_digest() || !Read(in, &request->lifetime) ||
-        request->lifetime == kRequestLifetimeMax || request->lifetime > longest) {
+        request->lifetime == kRequestLifetimeMax || request->lifetime > kSeriesLifetimeMax) {
       return false;
     }
   }
@@ -523,6 +524,15 @@ bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
          !body->pending.none();
 }
 
+// For RequestContentOf, which compares only plain request ids.
+void NoteContents(DecodedCommand* decoded) {
+  const RequestIdentity& request = decoded->command.request;
+  if (!request.has_digest() || request.in_slot()) return;
+  auto& jobs = std::get<EnqueueCommand>(decoded->command.body).jobs;
+  for (size_t i = 0; i < jobs.size(); ++i)
+    jobs[i].content_digest = ContentDigest(decoded->payloads[i]);
+}
+
 template <class Body>
 bool ReadInto(ByteReader* in, CommandBody* body) {
   return ReadBody(in, &body->emplace<Body>());
@@ -575,8 +585,9 @@ void FitToLevel(FeatureLevel level, std::string* command) {
   if (LevelWithoutSlot(*command) <= level) return;
   DecodedCommand decoded;
   if (!DecodeCommand(*command, &decoded).ok()) return;
+  const bool had_defaults = DropSafeDefaults(level, &decoded.command);
   const bool had_rejections = DropRejections(level, &decoded.command);
-  if (DropOptionalParts(level, &decoded.command.body) || had_rejections) {
+  if (DropOptionalParts(level, &decoded.command.body) || had_rejections || had_defaults) {
     *command = EncodeCommand(decoded.command, decoded.payloads);
   }
 }
@@ -595,7 +606,7 @@ EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view 
   constexpr size_t kHeadBytesMax = 2 + 30 + 16 + 10 + 10 + 2;
   bytes_.reserve(kHeadBytesMax + queue.size() + bytes_hint);
   PutHead(&bytes_, CommandKind::kEnqueue, request);
-  if (request.in_series()) Needs(kLevelOfRequestSeries);
+  Needs(LevelOfIdentity(request));
   PutBytes(&bytes_, queue);
   count_offset_ = bytes_.size();
   bytes_.append(2, '\0');
@@ -724,7 +735,9 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
         }
       },
       command.body);
-  PutTail(&out, LevelNeededBy(command), command.rejects);
+  const FeatureLevel level = LevelNeededBy(command);
+  if (HasSwitchByte(out, level)) PutFixed8(&out, IsSwitchedOn(command.body) ? 1 : 0);
+  PutTail(&out, level, command.rejects);
   return out;
 }
 
@@ -738,6 +751,9 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
   }
   out->command.rejects = {};
   if (level >= kLevelOfWarnings) ok = TakeRejections(&bytes, &out->command.rejects);
+  const bool has_switch = ok && bytes.size() > kHeadBytesMin && HasSwitchByte(bytes, level);
+  const uint8_t switch_byte = has_switch ? static_cast<uint8_t>(bytes.back()) : 0;
+  if (has_switch) bytes.remove_suffix(1);
   ByteReader in(bytes);
   uint8_t kind = 0;
   out->command.request = RequestIdentity();
@@ -747,11 +763,14 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
   if (ok && kind == static_cast<uint8_t>(CommandKind::kEnqueue)) {
     EnqueueCommand& enqueue = out->command.body.emplace<EnqueueCommand>();
     ok = ReadEnqueue(&in, static_cast<uint8_t>(bytes[1]), &enqueue, &out->payloads);
+    if (ok && out->command.rejects.is_guarded) NoteContents(out);
   } else if (ok) {
     constexpr size_t kKinds = std::variant_size_v<CommandBody>;
     ok = kind >= 1 && kind <= kKinds &&
          ReadBodyOf(kind - 1, &in, &out->command.body, std::make_index_sequence<kKinds - 1>());
     if ((bytes[1] & kAcceptsLateLeases) != 0) ok = ok && AcceptLateLeases(&out->command.body);
+    ok = ok && switch_byte <= 1;
+    if (ok && has_switch) *SwitchOf(out->command.body) = switch_byte != 0;
     if (auto* raise = std::get_if<RaiseLevelCommand>(&out->command.body)) {
       raise->level = level;
       ok = ok && level > kFirstLevel &&

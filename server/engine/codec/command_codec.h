@@ -164,8 +164,8 @@ class EnqueueEncoder {
 FeatureLevel LevelOf(std::string_view command);
 // Removes what a shard of `level` cannot read and the command can do without: the failure text of a
 // release or bury, a delete's results, worker and keep, a touch's progress, a pause's reason,
-// rejections, and newer options at their defaults. So new clients work before the cluster is
-// upgraded.
+// rejections, guards, most switches, and newer options at their defaults. So new clients work
+// before the cluster is upgraded.
 void FitToLevel(FeatureLevel level, std::string* command);
 
 // FitToLevel keeps a RequestSlot. A sender's replica may be behind, and a copy without its slot

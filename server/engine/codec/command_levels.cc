@@ -9,6 +9,7 @@
 #include "queue/model/command_traits.h"
 #include "queue/model/option_table.h"
 #include "queue/model/workflow.h"
+#include "server/engine/codec/command_switch.h"
 #include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
@@ -120,13 +121,20 @@ FeatureLevel LevelOfBody(const PurgeQueueCommand& body) {
 FeatureLevel LevelOfBody(const PauseQueueCommand& body) {
   return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
 }
-FeatureLevel LevelOfBody(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
+template <class Body>
+FeatureLevel LevelOfNewOptions(const Body& body) {
+  const bool sets_now = (body.fields & kFieldOf<&QueueOptions::cancel_mode>) != 0 &&
+                        body.options.cancel_mode == CancelMode::kNow;
+  return sets_now ? kLevelOfKeptOrder : LevelOfOptions(body.fields);
+}
+
+FeatureLevel LevelOfBody(const PutQueueOptionsCommand& body) { return LevelOfNewOptions(body); }
 FeatureLevel LevelOfBody(const ConfigureQueueCommand& body) {
   static_assert(kLevelOfPushFilters == kLevelOfPushOptions, "both have the same prefix");
   const bool has_options = body.push.has_value() && body.push->starts_with(kPushOptionsPrefix);
   const bool has_level8 = body.push.has_value() && body.push->starts_with(kPushLevel8Prefix);
   const bool retimes = body.retimes_ttl || body.delay_change.has_value();
-  return std::max({LevelOfOptions(body.fields), has_options ? kLevelOfPushOptions : kFirstLevel,
+  return std::max({LevelOfNewOptions(body), has_options ? kLevelOfPushOptions : kFirstLevel,
                    has_level8 ? kLevelOfPushPace : kFirstLevel,
                    retimes ? kLevelOfRetiming : kFirstLevel});
 }
@@ -177,13 +185,20 @@ void DropResultForParent(FeatureLevel level, ResultView* result) {
 
 }  // namespace
 
+FeatureLevel LevelOfIdentity(const RequestIdentity& request) {
+  if (request.in_series()) return kLevelOfRequestSeries;
+  return request.has_digest() && request.lifetime > kRequestLifetimeMax ? kLevelOfGuards
+                                                                        : kFirstLevel;
+}
+
 FeatureLevel LevelNeededBy(const Command& command) {
   FeatureLevel level = std::visit(
       []<class Body>(const Body& body) {
         return std::max(kTraitsOf<Body>.level, LevelOfBody(body));
       },
       command.body);
-  if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
+  level = std::max(level, LevelOfIdentity(command.request));
+  if (IsSwitchedOn(command.body)) level = std::max(level, kLevelOfSwitches);
   level = std::max(level, LevelOfRejections(command.rejects));
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
@@ -232,6 +247,24 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
   } else {
     return false;
   }
+  return true;
+}
+
+bool DropSafeDefaults(FeatureLevel level, Command* command) {
+  if (level >= kLevelOfSwitches || std::holds_alternative<PauseQueueCommand>(command->body)) {
+    return false;
+  }
+  if (bool* const flag = SwitchOf(command->body)) *flag = false;
+  command->rejects = {.causes = command->rejects.causes, .is_dry_run = command->rejects.is_dry_run};
+  RequestIdentity& request = command->request;
+  if (!request.in_series()) request.lifetime = std::min(request.lifetime, kRequestLifetimeMax);
+  const auto drop_now = []([[maybe_unused]] auto& body) {
+    if constexpr (requires { body.options.cancel_mode; }) {
+      if (body.options.cancel_mode == CancelMode::kNow)
+        body.options.cancel_mode = CancelMode::kAuto;
+    }
+  };
+  std::visit(drop_now, command->body);
   return true;
 }
 

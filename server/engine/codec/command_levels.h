@@ -12,12 +12,16 @@ namespace holdfast {
 
 // The lowest level whose replicas can read the command.
 FeatureLevel LevelNeededBy(const Command& command);
+FeatureLevel LevelOfIdentity(const RequestIdentity& request);
 
 // See FitToLevel. False if this kind of command has nothing to drop.
 bool DropOptionalParts(FeatureLevel level, CommandBody* body);
 
 // The same for Command::rejects. A dry run becomes a command without jobs.
 bool DropRejections(FeatureLevel level, Command* command);
+// The same for what kLevelOfSwitches adds to older commands, which then act as they used to. A
+// resume that ends only holds stays, because it would otherwise end a pause.
+bool DropSafeDefaults(FeatureLevel level, Command* command);
 
 }  // namespace holdfast
 

@@ -1,5 +1,7 @@
 #include "server/engine/codec/command_tail.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/engine/codec/command_codec.h"
@@ -8,6 +10,18 @@ namespace holdfast::command_tail {
 namespace {
 
 enum RejectMode : uint8_t { kRejectsNothing = 0, kRejectsCauses = 1, kOnlyChecksCauses = 2 };
+
+// They share the mode's byte, in an enqueue.
+enum GuardFlag : uint8_t { kIsGuarded = 4, kIsWhole = 8, kAcceptsCauses = 16 };
+constexpr uint8_t kRejectModeBits = kIsGuarded - 1;
+
+// Takes a set of causes, which is not empty, off the end.
+bool TakeCauses(std::string_view* command, size_t known, uint32_t* causes) {
+  if (command->size() < kHeadBytesMin + sizeof(*causes)) return false;
+  ByteReader in(command->substr(command->size() - sizeof(*causes)));
+  command->remove_suffix(sizeof(*causes));
+  return in.Fixed32(causes) && *causes != 0 && *causes >> known == 0;
+}
 
 // The highest mode that this kind of command can have.
 RejectMode LastRejectModeOf(std::string_view command) {
@@ -22,10 +36,19 @@ void PutRejections(std::string* command, Rejections rejects) {
   if (rejects.is_dry_run) mode = kOnlyChecksCauses;
   CHECK(mode <= LastRejectModeOf(*command));
   if (mode != kRejectsNothing) {
-    CHECK(rejects.causes != 0 && rejects.causes >> kWarningCauses == 0);
+    CHECK(rejects.causes != 0 && rejects.causes >> kRejectableCauses == 0);
     PutFixed32(command, rejects.causes);
   }
-  if (LastRejectModeOf(*command) != kRejectsNothing) PutFixed8(command, mode);
+  const int flags = (rejects.is_guarded ? kIsGuarded : 0) | (rejects.is_whole ? kIsWhole : 0) |
+                    (rejects.accepted != 0 ? kAcceptsCauses : 0);
+  CHECK(flags == 0 || static_cast<CommandKind>((*command)[0]) == CommandKind::kEnqueue);
+  if (rejects.accepted != 0) {
+    CHECK(rejects.is_guarded && rejects.accepted >> kWarningCauses == 0);
+    PutFixed32(command, rejects.accepted);
+  }
+  if (LastRejectModeOf(*command) != kRejectsNothing) {
+    PutFixed8(command, static_cast<uint8_t>(mode | flags));
+  }
 }
 
 }  // namespace
@@ -41,14 +64,27 @@ void PutTail(std::string* command, FeatureLevel level, Rejections rejects) {
 bool TakeRejections(std::string_view* command, Rejections* rejects) {
   const RejectMode last = LastRejectModeOf(*command);
   if (last == kRejectsNothing) return true;
-  const auto mode = static_cast<uint8_t>(command->back());
-  const size_t bytes = mode == kRejectsNothing ? 1 : 1 + sizeof(rejects->causes);
-  if (mode > last || command->size() < kHeadBytesMin + bytes) return false;
-  ByteReader in(command->substr(command->size() - bytes));
-  command->remove_suffix(bytes);
+  if (command->size() == kHeadBytesMin) return false;
+  const auto byte = static_cast<uint8_t>(command->back());
+  command->remove_suffix(1);
+  const int mode = byte & kRejectModeBits;
+  const bool is_enqueue = static_cast<CommandKind>((*command)[0]) == CommandKind::kEnqueue;
+  if (mode > last || byte >= (is_enqueue ? 2 * kAcceptsCauses : kIsGuarded)) return false;
   rejects->is_dry_run = mode == kOnlyChecksCauses;
-  return mode == kRejectsNothing || (in.Fixed32(&rejects->causes) && rejects->causes != 0 &&
-                                     rejects->causes >> kWarningCauses == 0);
+  rejects->is_guarded = (byte & kIsGuarded) != 0;
+  rejects->is_whole = (byte & kIsWhole) != 0;
+  return ((byte & kAcceptsCauses) == 0 ||
+          (rejects->is_guarded && TakeCauses(command, kWarningCauses, &rejects->accepted))) &&
+         (mode == kRejectsNothing || TakeCauses(command, kRejectableCauses, &rejects->causes));
+}
+
+bool HasSwitchByte(std::string_view command, FeatureLevel level) {
+  using enum CommandKind;
+  constexpr CommandKind kKinds[] = {kDelete,         kRelease,    kBury,       kComplete,
+                                    kKick,           kKickJobs,   kPauseQueue, kPurgeQueue,
+                                    kConfigureQueue, kUpdateGroup};
+  return level >= kLevelOfSwitches && !command.empty() &&
+         std::ranges::count(kKinds, static_cast<CommandKind>(command[0])) > 0;
 }
 
 }  // namespace holdfast::command_tail

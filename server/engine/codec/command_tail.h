@@ -1,5 +1,5 @@
-// The end of an encoded command: its rejections and its feature level. Layout: FORMAT.md,
-// "Command".
+// The end of an encoded command: its switch, its rejections and its feature level. Layout:
+// FORMAT.md, "Command".
 //
 // Thread-safety: functions without state.
 
@@ -37,6 +37,10 @@ inline bool TakeLevel(std::string_view* command, FeatureLevel* level) {
 
 // The same for the rejections. REQUIRES: TakeLevel has found kLevelOfWarnings or more.
 bool TakeRejections(std::string_view* command, Rejections* rejects);
+
+// From kLevelOfSwitches on, a command that has a switch (command_switch.h) ends its body with a
+// byte for it. Of bytes that are no command: any result.
+bool HasSwitchByte(std::string_view command, FeatureLevel level);
 
 }  // namespace holdfast::command_tail
 

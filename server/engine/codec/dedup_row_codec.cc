@@ -16,25 +16,35 @@ namespace {
 using field_codec::Put;
 using field_codec::Read;
 
-// The second version begins with a DedupRecord::window_end.
+// The second version begins with a DedupRecord::window_end, and the third also with its note.
 constexpr uint8_t kDedupRowVersion1 = 1;
 constexpr uint8_t kDedupRowVersion2 = 2;
+constexpr uint8_t kDedupRowVersion3 = 3;
 
-void PutDedupHead(std::string* out, LogTime window_end) {
+void PutDedupHead(std::string* out, LogTime window_end, KeyNote note) {
+  if (note != KeyNote()) {
+    PutFixed8(out, kDedupRowVersion3);
+    return field_codec::PutEach(out, window_end, note.Pack());
+  }
   PutFixed8(out, window_end == LogTime() ? kDedupRowVersion1 : kDedupRowVersion2);
   if (window_end != LogTime()) Put(out, window_end);
 }
 
-bool ReadDedupHead(ByteReader* in, LogTime* window_end) {
+bool ReadDedupHead(ByteReader* in, DedupRecord* record) {
   uint8_t version = 0;
   if (!in->Fixed8(&version)) return false;
-  return version == kDedupRowVersion1 ||
-         (version == kDedupRowVersion2 && Read(in, window_end) && *window_end != LogTime());
+  if (version == kDedupRowVersion1) return true;
+  if (!Read(in, &record->window_end)) return false;
+  if (version == kDedupRowVersion2) return record->window_end != LogTime();
+  uint64_t note = 0;
+  if (version != kDedupRowVersion3 || !Read(in, &note)) return false;
+  record->note = KeyNote::Unpack(note);
+  return note != 0;
 }
 
 absl::Status MalformedDedupRow(const char* what, std::string_view value) {
   const uint8_t version = value.empty() ? kDedupRowVersion1 : static_cast<uint8_t>(value[0]);
-  if (version == 0 || version > kDedupRowVersion2) {
+  if (version == 0 || version > kDedupRowVersion3) {
     return absl::DataLossError(std::string(what) + " row of version " + std::to_string(version) +
                                ", which is not known");
   }
@@ -46,7 +56,7 @@ absl::Status MalformedDedupRow(const char* what, std::string_view value) {
 
 std::string EncodeDedupRow(const DedupRecord& record) {
   std::string out;
-  PutDedupHead(&out, record.window_end);
+  PutDedupHead(&out, record.window_end, record.note);
   Put(&out, record.job);
   Put(&out, record.expires);
   return out;
@@ -56,17 +66,17 @@ absl::StatusOr<DedupRecord> DecodeDedupRow(QueueId queue, std::string_view key,
                                            std::string_view value) {
   ByteReader in(value);
   DedupRecord record{queue, std::string(key), JobId(), LogTime()};
-  if (!ReadDedupHead(&in, &record.window_end) || !Read(&in, &record.job) ||
-      !Read(&in, &record.expires) || !in.Done()) {
+  if (!ReadDedupHead(&in, &record) || !Read(&in, &record.job) || !Read(&in, &record.expires) ||
+      !in.Done()) {
     return MalformedDedupRow("dedup", value);
   }
   return record;
 }
 
-std::string EncodeDedupIndexRow(std::string_view key, LogTime window_end) {
+std::string EncodeDedupIndexRow(std::string_view key, LogTime window_end, KeyNote note) {
   std::string out;
   out.reserve(1 + key.size());
-  PutDedupHead(&out, window_end);
+  PutDedupHead(&out, window_end, note);
   out.append(key);
   return out;
 }
@@ -75,12 +85,12 @@ absl::StatusOr<DedupRecord> DecodeDedupIndexRow(QueueId queue, SetKey place,
                                                 std::string_view value) {
   ByteReader in(value);
   std::string_view key;
-  LogTime window_end;
-  if (!ReadDedupHead(&in, &window_end) || in.remaining() == 0 || !in.Skip(in.remaining(), &key)) {
+  DedupRecord record{queue, {}, JobId(place.id), LogTime::FromMicros(place.key)};
+  if (!ReadDedupHead(&in, &record) || in.remaining() == 0 || !in.Skip(in.remaining(), &key)) {
     return MalformedDedupRow("dedup index", value);
   }
-  return DedupRecord{queue, std::string(key), JobId(place.id), LogTime::FromMicros(place.key),
-                     window_end};
+  record.key = key;
+  return record;
 }
 
 }  // namespace holdfast

@@ -46,7 +46,9 @@ bool ReadLabels(ByteReader* in, QueueLabels* labels) {
 
 template <class Value>
 void PutOptionValue(std::string* out, const Value& value) {
-  if constexpr (std::is_enum_v<Value>) {
+  if constexpr (std::is_same_v<Value, CancelMode>) {
+    PutFixed8(out, StoredCancelMode(static_cast<uint8_t>(value)));
+  } else if constexpr (std::is_enum_v<Value>) {
     PutEnum(out, value);
   } else if constexpr (std::is_same_v<Value, bool>) {
     PutFixed8(out, value ? 1 : 0);
@@ -66,7 +68,11 @@ void PutOptionValue(std::string* out, const Value& value) {
 template <class Value>
 bool ReadOptionValue(ByteReader* in, const OptionRange<Value>& range, Value* value) {
   if constexpr (std::is_enum_v<Value>) {
-    return ReadEnum(in, static_cast<Value>(range.size() - 1), value);
+    if (!ReadEnum(in, static_cast<Value>(range.size() - 1), value)) return false;
+    if constexpr (std::is_same_v<Value, CancelMode>) {
+      *value = static_cast<CancelMode>(StoredCancelMode(static_cast<uint8_t>(*value)));
+    }
+    return true;
   } else if constexpr (std::is_same_v<Value, bool>) {
     uint8_t byte = 0;
     if (!ReadFlags(in, 1, &byte)) return false;

@@ -89,16 +89,18 @@ bool ReadMore(ByteReader* in, JobSpec* job) {
 
 bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload) {
   uint8_t flags = 0;
-  return ReadFlags(in, kAllJobFlags, &flags) &&
-         ((flags & kHasPriority) == 0 || Read(in, &job->priority)) &&
-         ((flags & kHasDelay) == 0 || Read(in, &job->delay)) &&
-         ((flags & kHasLease) == 0 || Read(in, &job->lease)) &&
-         ((flags & kHasTtl) == 0 || Read(in, &job->ttl)) &&
-         ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
-         ((flags & kHasMore) == 0 || ReadMore(in, job)) &&
-         ((flags & kNamesGroup) == 0 || (in->Bytes(&job->group) && !job->group.empty())) &&
-         Read(in, &job->payload_size_bytes) && in->Fixed64(&job->payload_digest) &&
-         in->Skip(job->payload_size_bytes, payload);
+  const bool ok = ReadFlags(in, kAllJobFlags, &flags) &&
+                  ((flags & kHasPriority) == 0 || Read(in, &job->priority)) &&
+                  ((flags & kHasDelay) == 0 || Read(in, &job->delay)) &&
+                  ((flags & kHasLease) == 0 || Read(in, &job->lease)) &&
+                  ((flags & kHasTtl) == 0 || Read(in, &job->ttl)) &&
+                  ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
+                  ((flags & kHasMore) == 0 || ReadMore(in, job)) &&
+                  ((flags & kNamesGroup) == 0 || (in->Bytes(&job->group) && !job->group.empty())) &&
+                  Read(in, &job->payload_size_bytes) && in->Fixed64(&job->payload_digest) &&
+                  in->Skip(job->payload_size_bytes, payload);
+  if (ok && job->dedup_scope == DedupScope::kNaming) job->content_digest = ContentDigest(*payload);
+  return ok;
 }
 
 void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {

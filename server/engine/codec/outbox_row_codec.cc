@@ -21,6 +21,7 @@ using field_codec::ReadEnum;
 constexpr uint8_t kBatchIsCancelled = 1;
 constexpr uint8_t kBatchIsStrict = 2;
 constexpr uint8_t kBatchHasTies = 4;
+constexpr uint8_t kBatchIsStrictByDefault = 8;
 // In the byte after a job's kinship, whose lowest bit belongs to its Travel.
 constexpr uint8_t kHasFlowMarks = 2;
 
@@ -90,6 +91,7 @@ void PutRow(std::string* out, const BatchRow& row) {
   PutEnum(out, row.state);
   PutFixed8(out, static_cast<uint8_t>((row.cancel_requested ? kBatchIsCancelled : 0) |
                                       (row.is_strict ? kBatchIsStrict : 0) |
+                                      (row.is_strict_by_default ? kBatchIsStrictByDefault : 0) |
                                       (row.has_ties() ? kBatchHasTies : 0)));
   PutEach(out, row.counts.total, row.counts.done, row.counts.failed, row.counts.cancelled,
           row.arriving, row.created, row.ended, row.keep);
@@ -103,11 +105,15 @@ bool ReadRow(ByteReader* in, BatchRow* row) {
   }
   uint8_t flags = 0;
   if (!ReadEnum(in, BatchState::kFinished, &row->state) ||
-      !field_codec::ReadFlags(in, kBatchIsCancelled | kBatchIsStrict | kBatchHasTies, &flags)) {
+      !field_codec::ReadFlags(
+          in, kBatchIsCancelled | kBatchIsStrict | kBatchHasTies | kBatchIsStrictByDefault,
+          &flags)) {
     return false;
   }
   row->cancel_requested = (flags & kBatchIsCancelled) != 0;
   row->is_strict = (flags & kBatchIsStrict) != 0;
+  row->is_strict_by_default = (flags & kBatchIsStrictByDefault) != 0;
+  if (row->is_strict_by_default && !row->is_strict) return false;
   const bool has_ties = (flags & kBatchHasTies) != 0;
   return ReadEach(in, &row->counts.total, &row->counts.done, &row->counts.failed,
                   &row->counts.cancelled, &row->arriving, &row->created, &row->ended, &row->keep) &&

@@ -15,7 +15,7 @@
 
 namespace holdfast {
 
-inline constexpr OutcomeCode kLastOutcomeCode = OutcomeCode::kGroupFull;
+inline constexpr OutcomeCode kLastOutcomeCode = OutcomeCode::kRequestIdReused;
 // A Complete has an item for its lease, and one for each follow-up.
 inline constexpr size_t kOutcomeItemsMax = 1 + kFollowUpsMax;
 

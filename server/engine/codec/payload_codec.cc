@@ -34,6 +34,14 @@ absl::Status TooBig(const std::string& what, size_t is, size_t bound) {
                                     std::to_string(bound) + " are allowed");
 }
 
+// The names that W3C's trace context, B3, Jaeger, X-Ray, Datadog and Sentry propagate.
+bool IsTraceAttribute(const Attribute& attribute) {
+  constexpr std::string_view kNames[] = {"traceparent",   "tracestate",      "baggage",     "b3",
+                                         "uber-trace-id", "X-Amzn-Trace-Id", "sentry-trace"};
+  return std::ranges::count(kNames, attribute.name) > 0 || attribute.name.starts_with("x-b3-") ||
+         attribute.name.starts_with("x-datadog-");
+}
+
 uint8_t FlagsOfPayload(const PayloadView& payload) {
   return static_cast<uint8_t>((payload.group.empty() ? 0 : kPayloadHasGroup) |
                               (payload.provenance.empty() ? 0 : kPayloadHasProvenance) |
@@ -167,5 +175,19 @@ bool IsTypedPayload(std::string_view bytes) {
 }
 
 uint64_t PayloadDigest(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
+
+uint64_t ContentDigest(std::string_view bytes) {
+  if (bytes.size() >= 2 && bytes[0] == kPayloadVersion && bytes[1] == 0) return 0;  // no attributes
+  absl::StatusOr<PayloadView> payload = DecodePayload(bytes);
+  if (!payload.ok()) return 0;
+  auto& attributes = payload->attributes;
+  auto* const end = std::remove_if(attributes.begin(), attributes.end(), IsTraceAttribute);
+  if (end == attributes.end() && payload->provenance.empty()) return 0;
+  attributes.erase(end, attributes.end());
+  payload->provenance = {};
+  std::string content;
+  AppendPayload(&content, *payload);
+  return PayloadDigest(content);
+}
 
 }  // namespace holdfast

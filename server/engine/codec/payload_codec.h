@@ -175,6 +175,11 @@ bool IsTypedPayload(std::string_view bytes);
 // The digest that travels in the command and stands in the job's row: XXH3-64 of the bytes.
 uint64_t PayloadDigest(std::string_view bytes);
 
+// For JobSpec::content_digest: the PayloadDigest of the payload without its provenance and its
+// trace attributes. 0 if it has neither, or is malformed. Logged results depend on it, so it can
+// never change.
+uint64_t ContentDigest(std::string_view bytes);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_ENGINE_CODEC_PAYLOAD_CODEC_H_

@@ -98,7 +98,8 @@ enum JobField : uint16_t {
   kCurrentLease = 1 << 15,
 };
 
-// Shares a byte with the job's state and its BuriedReason.
+// They share a byte with the job's state and its BuriedReason.
+constexpr uint8_t kHasLapsed = 0x40;
 constexpr uint8_t kHasOwnTtl = 0x80;
 
 // In rows of version 2, where it is never 0, and of version 3.
@@ -181,7 +182,8 @@ bool ReadJob(ByteReader* in, Job* job) {
     return false;
   }
   job->has_own_ttl = (state & kHasOwnTtl) != 0;
-  state %= kHasOwnTtl;
+  job->has_lapsed = (state & kHasLapsed) != 0;
+  state %= kHasLapsed;
   if ((state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -265,13 +267,14 @@ void PutRetiming(std::string* out, const Retiming& row) {
   PutEach(out, row.ttl_end, row.ttl, row.known_ttl, row.known_since, row.delay_end, row.delay,
           row.earlier_delay, row.delay_changed, row.last_due, row.next.key, row.next.id,
           row.served);
-  field_codec::PutEnum(out, row.stage);
+  PutFixed8(out, PackedStageOf(row));
 }
 bool ReadRetiming(ByteReader* in, Retiming* row) {
+  uint8_t stage = 0;
   return ReadEach(in, &row->ttl_end, &row->ttl, &row->known_ttl, &row->known_since, &row->delay_end,
                   &row->delay, &row->earlier_delay, &row->delay_changed, &row->last_due,
                   &row->next.key, &row->next.id, &row->served) &&
-         field_codec::ReadEnum(in, RetimingStage::kOverdue, &row->stage);
+         in->Fixed8(&stage) && SetPackedStage(stage, row);
 }
 
 bool ReadQueue(ByteReader* in, QueueRecord* record) {
@@ -564,9 +567,9 @@ absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
     if (version >= kJobRowVersion9) p = WriteKinship(p, job);
   }
   out[0] = static_cast<char>(version);
-  out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
-                             static_cast<uint8_t>(job.buried_reason) << 4 |
-                             (job.has_own_ttl ? kHasOwnTtl : 0));
+  out[1] = static_cast<char>(
+      static_cast<uint8_t>(job.state) | static_cast<uint8_t>(job.buried_reason) << 4 |
+      (job.has_own_ttl ? kHasOwnTtl : 0) | (job.has_lapsed ? kHasLapsed : 0));
   out[2] = static_cast<char>(fields & 0xff);
   out[3] = static_cast<char>(fields >> 8);
   return static_cast<size_t>(p - out);

@@ -69,7 +69,7 @@ std::string EncodeDedupRow(const DedupRecord& record);
 absl::StatusOr<DedupRecord> DecodeDedupRow(QueueId queue, std::string_view key,
                                            std::string_view value);
 // The row of a dedup entry in kIndex, found by (expires, job), which `place` carries.
-std::string EncodeDedupIndexRow(std::string_view key, LogTime window_end = {});
+std::string EncodeDedupIndexRow(std::string_view key, LogTime window_end = {}, KeyNote note = {});
 absl::StatusOr<DedupRecord> DecodeDedupIndexRow(QueueId queue, SetKey place,
                                                 std::string_view value);
 std::string EncodeSmallRow(const SmallRow& row);

@@ -111,7 +111,7 @@ void DecodeRow(int kind, std::string_view bytes) {
       return Check(
           bytes, [&](std::string_view row) { return DecodeDedupIndexRow(QueueId(1), place, row); },
           [](const DedupRecord& record) {
-            return EncodeDedupIndexRow(record.key, record.window_end);
+            return EncodeDedupIndexRow(record.key, record.window_end, record.note);
           });
     case 4:
       return Check(bytes, DecodeAppliedRow, EncodeAppliedRow);

@@ -159,7 +159,8 @@ absl::Status NodeEngine::Start(NodePeers* peers) {
                                  .shards = options_.shards,
                                  .payload_size_bytes_max = options_.payload_size_bytes_max,
                                  .serving = false,
-                                 .wall_shift = wall_shift});
+                                 .wall_shift = wall_shift,
+                                 .level = options_.level});
   const auto disk_full = [this](const absl::Status& status) {
     enqueue_gate()->Set(EnqueueGate::Keeper::kFlusher, status);
     if (options_.on_disk_full) options_.on_disk_full(status);
@@ -250,6 +251,7 @@ void NodeEngine::Drain() {
 }
 
 void NodeEngine::RaiseTo(FeatureLevel level) {
+  router_->SetLevel(level);
   for (uint32_t i = 0; i < options_.shards; ++i) {
     LoopOf(i)->Post([shard = shard(ShardId(i)), level] { shard->RaiseTo(level); });
   }

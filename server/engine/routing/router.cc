@@ -651,6 +651,7 @@ void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, 
 EngineInfo Router::Info() const {
   EngineInfo info = info_;
   info.serving = serving_.load(std::memory_order_relaxed);
+  info.level = level_.load(std::memory_order_relaxed);
   return info;
 }
 

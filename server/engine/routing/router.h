@@ -55,6 +55,7 @@ class Router final : public Engine {
   void CloseHolder(Holder holder, LeasesAtClose leases) override;
   EngineInfo Info() const override;
 
+  void SetLevel(FeatureLevel level) { level_.store(level, std::memory_order_relaxed); }
   void SetServing(bool serving) { serving_.store(serving, std::memory_order_relaxed); }
   // Commands that were taken and are not answered.
   int64_t in_flight() const { return admission_.commands(); }
@@ -113,6 +114,7 @@ class Router final : public Engine {
   const EngineInfo info_;
   const EnqueueGate* const gate_;
   std::atomic<bool> serving_{false};
+  std::atomic<FeatureLevel> level_{info_.level};
   std::atomic<bool> draining_{false};
   std::atomic<uint64_t> reserves_{0};
   std::atomic<uint64_t> waits_{0};

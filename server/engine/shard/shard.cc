@@ -359,7 +359,7 @@ void Shard::OnApplied(Applier::Applied&& applied) {
       ExecuteResult result;
       result.outcome = std::move(applied.outcomes[i]);
       for (const auto& [cause, queue] : result.outcome.warnings) {
-        if (cause != WarningCause::kRequestIdReused) NoteWarning(WarningKindOf(cause), queue);
+        if (const WarningKind* const kind = WarningKindOf(cause)) NoteWarning(*kind, queue);
       }
       result.payloads.assign(payload, end);
       result.as_of = position.index;

@@ -32,7 +32,8 @@ BatchRow WithoutFollowUps(const BatchRow& row) {
           .created = row.created,
           .ended = row.ended,
           .keep = row.keep,
-          .is_strict = row.is_strict};
+          .is_strict = row.is_strict,
+          .is_strict_by_default = row.is_strict_by_default};
 }
 
 struct BusyLane {

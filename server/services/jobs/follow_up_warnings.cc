@@ -82,7 +82,7 @@ FollowUpWarnings::Target FollowUpWarnings::Find(const std::string& queue) {
 void FollowUpWarnings::AddWarnings(const std::vector<Suspect>& suspects, Outcome* outcome) {
   for (const Suspect& suspect : suspects) {
     const auto warn = [&](WarningCause cause) {
-      NoteWarning(WarningKindOf(cause), suspect.queue);
+      NoteWarning(*WarningKindOf(cause), suspect.queue);
       outcome->warnings.push_back({cause, suspect.queue});
     };
     const Target target = Find(suspect.queue);

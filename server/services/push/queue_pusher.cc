@@ -81,7 +81,7 @@ void WarnOfUngroupedCopies(const PushRoute& route, int64_t now_micros, Engine* e
     engine->Ask(QueueQuery{.queue = route.settings->subscribers[place].queue, .stale = true},
                 [](const QueueResult& found) {
                   if (found.queues.empty() || !IsOrdered(found.queues.front().options)) return;
-                  NoteWarning(WarningKindOf(WarningCause::kJobWithoutGroup),
+                  NoteWarning(*WarningKindOf(WarningCause::kJobWithoutGroup),
                               found.queues.front().name);
                 });
   }

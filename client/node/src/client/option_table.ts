@@ -45,8 +45,9 @@ export interface QueueOptions {
   deadLetterMustExist?: boolean;
   /** Pass on dead letters that run out of attempts here, instead of burying them. */
   deadLetterChain?: boolean;
-  /** A cancel ends a running job at once, or waits until its handler has stopped. */
-  cancelMode?: 'now' | 'wait';
+  /** A cancel ends a running job at once, or waits until its handler has stopped. With auto, it
+   * waits if the queue is ordered or limits its reserved jobs. */
+  cancelMode?: 'now' | 'wait' | 'auto';
   /** After this many attempts, a job returns to the back of the queue; 0: never. */
   backAfterAttempts?: number;
   /** A group with this many reserved jobs lets less busy ones go first; 0: never. */
@@ -177,8 +178,8 @@ export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
   cancelMode: {
     kind: 'choice',
     field: 'cancel_mode',
-    words: ['now', 'wait'],
-    default: 0,
+    words: ['now', 'wait', 'auto'],
+    default: 2,
   },
   backAfterAttempts: {
     kind: 'count',

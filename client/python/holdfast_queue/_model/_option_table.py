@@ -35,7 +35,7 @@ OPTIONS: dict[str, kinds.Kind] = {
     "labels": kinds.Labels(),
     "dead_letter_must_exist": kinds.Switch(),
     "dead_letter_chain": kinds.Switch(),
-    "cancel_mode": kinds.Choice(("now", "wait"), default=0),
+    "cancel_mode": kinds.Choice(("now", "wait", "auto"), default=2),
     "back_after_attempts": kinds.Count(9223372036854775807),
     "group_balance": kinds.Count(9223372036854775807),
     "group_max_jobs": kinds.Count(9223372036854775807),
@@ -47,7 +47,7 @@ class QueueOptions(TypedDict, total=False):
 
     expiry_action: "bury" or "delete".
     group_failure: "next", "wait" or "stop".
-    cancel_mode: "now" or "wait".
+    cancel_mode: "now", "wait" or "auto".
     """
 
     default_lease: Duration
@@ -108,7 +108,7 @@ class QueueInfo:
     labels: dict[str, str] = field(default_factory=dict, hash=False)
     dead_letter_must_exist: bool = False
     dead_letter_chain: bool = False
-    cancel_mode: str = "now"
+    cancel_mode: str = "auto"
     back_after_attempts: int = 0
     group_balance: int = 0
     group_max_jobs: int = 0

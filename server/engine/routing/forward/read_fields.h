@@ -183,9 +183,9 @@ void Fields(auto& io, Is<Job> auto& value) {
   auto& [id, queue, state, buried_reason, last_try, key_scope, flow, priority, epoch, losses, due,
          created, expires, lease, delay, token, attempts, failures, reserves, timeouts, releases,
          buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
-         travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie, has_own_ttl, charged,
-         group, part_of, keep_seconds, ending, undelivered, needs_target, note_bytes, first_started,
-         started, kin] = value;
+         travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie, has_own_ttl, has_lapsed,
+         charged, group, part_of, keep_seconds, ending, undelivered, needs_target, note_bytes,
+         first_started, started, kin] = value;
   // No reference can bind to the bit-fields.
   uint32_t keep = keep_seconds;
   uint8_t end = EndingByteOf(value);
@@ -197,12 +197,13 @@ void Fields(auto& io, Is<Job> auto& value) {
   BuriedReason reason = buried_reason;
   DedupScope scope = key_scope;
   bool is_last_try = last_try;
-  uint32_t flow_marks = PackFlowMarks(flow);
+  constexpr uint32_t kHasLapsed = 1 << 16;
+  uint32_t flow_marks = PackFlowMarks(flow) | (has_lapsed ? kHasLapsed : 0);
   bool has_flow = flow_marks != 0;
   io(id, queue, state, reason);
   FlagPair(io, is_last_try, has_flow);
   if (has_flow) io(flow_marks);
-  io.Require(has_flow == (flow_marks != 0) && flow_marks <= UINT16_MAX);
+  io.Require(has_flow == (flow_marks != 0) && flow_marks < 2 * kHasLapsed);
   io(scope, priority, epoch, losses, due, created, expires, lease, delay, token, attempts, failures,
      reserves, timeouts, releases, buries, kicks, payload_size_bytes, payload_digest, holder,
      current_lease, failure_records, travel, marks, charged, group, part_of, keep, end, note_bytes,
@@ -219,6 +220,7 @@ void Fields(auto& io, Is<Job> auto& value) {
     value.last_try = is_last_try;
     SetMarks(marks & kMarksMax, &value);
     value.has_own_ttl = (marks & kHasOwnTtl) != 0;
+    value.has_lapsed = (flow_marks & kHasLapsed) != 0;
     value.keep_seconds = keep & kKeepBits;
     SetEndingByte(end, &value);
   }
@@ -308,12 +310,11 @@ void Fields(auto& io, Is<QueueFlow> auto& value) {
 }
 void Fields(auto& io, Is<Retiming> auto& value) {
   auto& [ttl_end, ttl, known_ttl, known_since, delay_end, delay, earlier_delay, delay_changed,
-         last_due, stage, next, served] = value;
-  auto number = static_cast<uint8_t>(stage);
+         last_due, stage, next, served, only_extends] = value;
+  uint8_t number = PackedStageOf(value);
   io(ttl_end, ttl, known_ttl, known_since, delay_end, delay, earlier_delay, delay_changed, last_due,
      number, next, served);
-  io.Require(number <= static_cast<uint8_t>(RetimingStage::kOverdue));
-  if constexpr (kIsRead<decltype(value)>) stage = static_cast<RetimingStage>(number);
+  if constexpr (kIsRead<decltype(value)>) io.Require(SetPackedStage(number, &value));
 }
 void Fields(auto& io, Is<QueueRecord> auto& value) {
   auto& [id, name, options, has_options, created, paused_until, pause, idle_since, deadline, epochs,
@@ -406,12 +407,15 @@ void Fields(auto& io, Is<BatchCounts> auto& value) {
 
 void Fields(auto& io, Is<BatchRow> auto& value) {
   auto& [queue, name, state, cancel_requested, counts, arriving, created, ended, keep, on_success,
-         on_end, is_strict, failed_members, stopping] = value;
+         on_end, is_strict, failed_members, stopping, is_strict_by_default] = value;
   std::conditional_t<kIsRead<decltype(value)>, bool, const bool> has_ties = value.has_ties();
   io(queue, name, state);
   FlagPair(io, cancel_requested, has_ties);
   io(counts, arriving, created, ended, keep, on_success, on_end);
-  if (has_ties) io(is_strict, failed_members, stopping);
+  if (has_ties) {
+    FlagPair(io, is_strict, is_strict_by_default);
+    io(failed_members, stopping);
+  }
   io.Require(has_ties == value.has_ties());
 }
 void Fields(auto& io, Is<LaneView> auto& value) {

@@ -26,8 +26,9 @@ class IndexChanges {
  public:
   explicit IndexChanges(ShardId shard) : shard_(shard) {}
 
-  void Put(const SetRef& set, SetKey place, std::string_view dedup_key, LogTime window_end) {
-    ChangesOf(set).push_back({place, dedup_key, window_end.micros(), false});
+  void Put(const SetRef& set, std::string_view dedup_key, const DirtyDedup& dirty) {
+    ChangesOf(set).push_back(
+        {dirty.place, dedup_key, dirty.window_end.micros(), false, false, dirty.note});
   }
   void Put(const SetRef& set, SetKey place, GroupId group) {
     ChangesOf(set).push_back({place, {}, group.value(), false, true});
@@ -60,7 +61,8 @@ class IndexChanges {
           batch->Put(Table::kIndex, key, EncodeJobIndexRow(change.place, JobId(change.member)));
         } else {
           batch->Put(Table::kIndex, key,
-                     EncodeDedupIndexRow(change.dedup_key, LogTime::FromMicros(change.member)));
+                     EncodeDedupIndexRow(change.dedup_key, LogTime::FromMicros(change.member),
+                                         change.note));
         }
       }
     }
@@ -73,6 +75,7 @@ class IndexChanges {
     uint64_t member;  // the id of a job or a group, or the end of a key's window
     bool is_delete;
     bool is_group = false;
+    KeyNote note = {};
   };
   struct Recent {
     SetRef set;
@@ -164,9 +167,13 @@ void AddDedup(const Generation& generation, std::string_view whole_key, const Di
     index->Delete(set, dirty.start);
   }
   if (!dirty.present) return batch->Delete(Table::kMeta, key);
-  index->Put(set, dirty.place, dedup_key, dirty.window_end);
-  const DedupRecord record = {queue, std::string(dedup_key), JobId(dirty.place.id),
-                              LogTime::FromMicros(dirty.place.key), dirty.window_end};
+  index->Put(set, dedup_key, dirty);
+  const DedupRecord record = {queue,
+                              std::string(dedup_key),
+                              JobId(dirty.place.id),
+                              LogTime::FromMicros(dirty.place.key),
+                              dirty.window_end,
+                              dirty.note};
   batch->Put(Table::kMeta, key, EncodeDedupRow(record));
 }
 

@@ -176,6 +176,7 @@ void Generation::DedupChanged(QueueId queue, std::string_view key, const DedupRe
   if (after != nullptr) {
     dirty.place = ExpiryKeyOf(*after);
     dirty.window_end = after->window_end;
+    dirty.note = after->note;
   }
   if (dirty.present || dirty.at_start) return;
   small_bytes_ -= kSlotBytes<Dedups::value_type> + HeapBytes(slot->first);

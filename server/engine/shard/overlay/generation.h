@@ -62,6 +62,7 @@ struct DirtyDedup {
   SetKey start;           // (expires, job id)
   SetKey place;
   LogTime window_end;  // as in DedupRecord
+  KeyNote note;
 };
 
 class Generation {

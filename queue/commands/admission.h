@@ -1,0 +1,72 @@
+// Decides whether an enqueue may add its jobs, from kLevelOfGuards on.
+//
+// A *guard* refuses a job that would not do what its sender meant, unless the command accepts the
+// cause (Rejections). The job's item is then a GuardedItem, and the other jobs go on.
+//
+//   kDelayBeyondTtl           a new job would expire before it is due
+//   kFifoJobWithoutGroup      a new job has no group, and its queue RequiresGroups
+//   kDuplicateOfCancelledJob  the job is a duplicate, but its key's job was removed after its start
+//                             (KeyNote). A job with DedupScope::kWindow is exempt
+//
+// A *whole* enqueue adds all its jobs or none. If one would be refused, the outcome has no items,
+// no queue or batch is created, and no request id remembers it. Its code is the first that applies:
+//
+//   1. that of the first job which is invalid, guarded or in another batch. For a guard, the number
+//      is OfCause
+//   2. kNeverFits, if the jobs that would be added exceed max_jobs, max_bytes or their group's
+//   limit
+//      by themselves. A job that replaces an earlier one of the command takes its place
+//   3. that of the first job without room. For kGroupFull, the number is OfFullGroup
+//
+// Duplicates need no room, including those of an earlier job of the command.
+
+#ifndef HOLDFAST_QUEUE_COMMANDS_ADMISSION_H_
+#define HOLDFAST_QUEUE_COMMANDS_ADMISSION_H_
+
+#include <optional>
+
+#include "queue/commands/key_owners.h"
+#include "queue/machine_parts.h"
+#include "queue/model/command.h"
+#include "queue/model/outcome.h"
+
+namespace holdfast {
+
+inline bool ExpiresBeforeDue(const JobSpec& spec, const QueueRecord& queue) {
+  return spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(queue.options.ttl);
+}
+
+// The guard that refuses a job which would be added, if any.
+inline std::optional<WarningCause> GuardOfNewJob(const QueueRecord& queue, const JobSpec& spec,
+                                                 Rejections guards) {
+  if (ExpiresBeforeDue(spec, queue) && guards.Guards(WarningCause::kDelayBeyondTtl)) {
+    return WarningCause::kDelayBeyondTtl;
+  }
+  if (spec.group.empty() && RequiresGroups(queue.name, queue.options) &&
+      guards.Guards(WarningCause::kFifoJobWithoutGroup)) {
+    return WarningCause::kFifoJobWithoutGroup;
+  }
+  return std::nullopt;
+}
+
+// The same for a duplicate.
+inline std::optional<WarningCause> GuardOfRepeat(const JobSpec& spec, const KeyOwner& owner,
+                                                 Rejections guards) {
+  if (owner.was_cancelled && spec.dedup_scope != DedupScope::kWindow &&
+      guards.Guards(WarningCause::kDuplicateOfCancelledJob)) {
+    return WarningCause::kDuplicateOfCancelledJob;
+  }
+  return std::nullopt;
+}
+
+// True if no other batch can adopt the job.
+bool IsInRunningBatch(const Job& job, const Tables& tables);
+
+// The outcome of a whole enqueue that must be refused. nullopt if it may run, or is not whole. This
+// only brings the jobs of its keys up to date. `batch`: the open one that it names, if that exists.
+std::optional<Outcome> RefuseWhole(const EnqueueCommand& command, const BatchNode* batch,
+                                   MachineParts* machine);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_COMMANDS_ADMISSION_H_
