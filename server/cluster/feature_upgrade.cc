@@ -1,6 +1,7 @@
 #include "server/cluster/feature_upgrade.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,6 +62,9 @@ void FeatureUpgrade::Raise(FeatureLevel level, ClusterAdmin::Done done) {
                               supports);
         });
     if (!reasons.empty()) return std::move(done)(CannotRaise(level, reasons));
+    if (absl::Status status = CheckAuthSettings(level, *members, reports); !status.ok()) {
+      return std::move(done)(std::move(status));
+    }
     parts_.blocking->Post([this, level, done = std::move(done)]() mutable {
       if (absl::Status status = parts_.prepare(level); !status.ok()) {
         return std::move(done)(std::move(status));
@@ -69,6 +73,26 @@ void FeatureUpgrade::Raise(FeatureLevel level, ClusterAdmin::Done done) {
       Prepare(level, kRounds, std::move(done));
     });
   });
+}
+
+absl::Status FeatureUpgrade::CheckAuthSettings(FeatureLevel level, const MembersView& members,
+                                               const ClusterMonitor::Reports& reports) const {
+  if (level < kLevelOfClosedNodes) return absl::OkStatus();
+  std::vector<uint64_t> lacking;
+  for (const auto& [node, member] : members.members) {
+    const auto heard = reports.find(node);
+    const bool lacks = node == parts_.self
+                           ? parts_.security->LacksAuthSetting()
+                           : heard != reports.end() && heard->second.status.ok() &&
+                                 heard->second.report.security().lacks_auth_setting();
+    if (lacks) lacking.push_back(node.value());
+  }
+  if (lacking.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "feature level ", kLevelOfClosedNodes.value(), " needs the setting auth on ",
+      lacking.size() == 1 ? "node " : "nodes ", absl::StrJoin(lacking, ", "),
+      ". Without it, the next start would fail or lock out clients that have no token. Restart "
+      "with --auth required, or with --auth optional to stay open, then try again"));
 }
 
 void FeatureUpgrade::Prepare(FeatureLevel level, int rounds_left, ClusterAdmin::Done done) {

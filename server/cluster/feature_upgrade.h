@@ -19,6 +19,7 @@
 #include "base/types.h"
 #include "queue/model/feature_level.h"
 #include "server/cluster/cluster_admin.h"
+#include "server/cluster/security_keeper.h"
 #include "server/cluster/status/cluster_monitor.h"
 
 namespace holdfast {
@@ -28,6 +29,7 @@ class FeatureUpgrade {
   struct Parts {
     ClusterAdmin* admin = nullptr;
     ClusterMonitor* monitor = nullptr;
+    const SecurityKeeper* security = nullptr;
     NodeId self;
     Executor* blocking = nullptr;  // where `prepare` may block
     // Writes the level into this node's data directory.
@@ -41,6 +43,8 @@ class FeatureUpgrade {
   void Raise(FeatureLevel level, ClusterAdmin::Done done);
 
  private:
+  absl::Status CheckAuthSettings(FeatureLevel level, const MembersView& members,
+                                 const ClusterMonitor::Reports& reports) const;
   void Prepare(FeatureLevel level, int rounds_left, ClusterAdmin::Done done);
 
   const Parts parts_;

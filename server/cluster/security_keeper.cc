@@ -30,7 +30,7 @@ absl::StatusOr<bool> SecurityKeeper::Observe(const MembersView& members, const R
 
 SecurityRecord SecurityKeeper::Next(const MembersView& members, const Reports& fresh) const {
   Safeguards required = record().required;
-  Safeguards presumed = stance().enforced;
+  Safeguards presumed = stance().Chosen();
   for (const auto& [node, report] : latest_) {
     required |= report.required() & kAllGuards;
     presumed &= report.enforced();
@@ -52,10 +52,15 @@ SecurityRecord SecurityKeeper::record() const {
   return record_;
 }
 
+bool SecurityKeeper::LacksAuthSetting() const {
+  return !stance().coming_change.empty() && (record().needed() & kTokensGuard) == 0;
+}
+
 peer::v1::NodeSecurity SecurityKeeper::Report() const {
   peer::v1::NodeSecurity report;
   report.set_enforced(stance().enforced);
   report.set_credential_sources(options_.sources);
+  report.set_lacks_auth_setting(LacksAuthSetting());
   // The nodes that join a drill have no certificates either.
   if (stance().is_drill) return report;
   const SecurityRecord stored = record();

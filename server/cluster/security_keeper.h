@@ -6,7 +6,8 @@
 //
 // Invariants: (1) a node reports only what it has stored, so a required safeguard is on the disk of
 // every member, even of one that is down; (2) a required safeguard stays required; (3) nothing is
-// stored below kLevelOfSafeguards, or in a drill.
+// stored below kLevelOfSafeguards, or in a drill; (4) a node presumes nothing that it enforces only
+// by default.
 // Thread-safety: Observe from one thread at a time. The rest is thread-safe, and never waits for
 // the disk.
 
@@ -61,7 +62,9 @@ class SecurityKeeper {
   // For other members, and for nodes that join.
   peer::v1::NodeSecurity Report() const;
   // Whether this node enforces something that the cluster does not require yet.
-  bool AwaitsAgreement() const { return (stance().enforced & ~record().required) != 0; }
+  bool AwaitsAgreement() const { return (stance().Chosen() & ~record().required) != 0; }
+  // Whether the node must get an `auth` setting before the cluster can reach kLevelOfClosedNodes.
+  bool LacksAuthSetting() const;
   // What at least one other member enforced when it last responded.
   Safeguards enforced_elsewhere() const { return enforced_elsewhere_; }
   // Those that this node lacks, and that a voter had when it last responded.

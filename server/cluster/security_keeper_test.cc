@@ -67,6 +67,32 @@ TEST_F(SecurityKeepers, OneOpenMemberPreventsTheRecordUntilItIsRemoved) {
   EXPECT_EQ(Stored(2).required, kTokensGuard);
 }
 
+TEST_F(SecurityKeepers, DefaultIsReportedButNeverRemembered) {
+  for (uint64_t id = 1; id <= 3; ++id) {
+    Start(id, {.enforced = kTokensGuard, .by_default = kTokensGuard});
+  }
+  AllRounds();
+  AllRounds();
+  EXPECT_EQ(up_[1]->enforced_elsewhere(), kTokensGuard);
+  EXPECT_FALSE(up_[1]->AwaitsAgreement());
+  EXPECT_TRUE(std::filesystem::is_empty(Folder(1)));
+
+  Start(3);
+  AllRounds();
+  AllRounds();
+  EXPECT_EQ(Stored(3).required, 0u);
+  EXPECT_EQ(Stored(1).needed(), 0u);
+}
+
+TEST_F(SecurityKeepers, InheritedTokensReplaceTheAuthSettingOnlyWhileTheyAreStored) {
+  Start(1, {.enforced = kTokensGuard, .coming_change = "does not start"});
+  EXPECT_FALSE(up_[1]->Report().lacks_auth_setting());
+  Start(2, {});
+  AllRounds();
+  EXPECT_TRUE(up_[1]->Report().lacks_auth_setting());
+  EXPECT_FALSE(up_[2]->Report().lacks_auth_setting());
+}
+
 TEST_F(SecurityKeepers, CredentialSourcesAreReportedApartFromSafeguards) {
   Start(1);
   members_.members[NodeId(2)].state = MemberState::kVoter;

@@ -67,10 +67,48 @@ std::string FlagsToWaive(Safeguards guards, const TlsPlan& plan) {
   return flags;
 }
 
+// A public address that admits clients without a certificate. Empty: there is none.
+std::string UnguardedAddress(const TlsPlan& plan, const Exposure& exposure) {
+  for (const auto& [listener, address] : exposure.public_ports) {
+    if (!plan.requires_client_certificates || plan.listeners[listener].mode != TlsMode::kRequire) {
+      return address;
+    }
+  }
+  return "";
+}
+
+// For a node without an `auth` setting. Errors: FAILED_PRECONDITION if it must not start.
+absl::Status AddAuthDefault(const ServeConfig& config, const TlsPlan& plan,
+                            const Exposure& exposure, Safeguards needed, SecurityStance* stance) {
+  if (!config.tokens_dir.empty() || !config.jwt_issuer.empty()) {
+    if (exposure.is_open_only_on_request) {
+      stance->enforced |= kTokensGuard;
+      stance->by_default = kTokensGuard & ~needed;
+    } else {
+      stance->coming_change =
+          absl::StrCat("requires tokens, because it has ",
+                       config.tokens_dir.empty() ? "--jwt-issuer" : "--tokens-dir");
+    }
+    return absl::OkStatus();
+  }
+  const std::string address = UnguardedAddress(plan, exposure);
+  if (address.empty()) return absl::OkStatus();
+  if (!exposure.is_open_only_on_request) {
+    stance->coming_change = absl::StrCat("does not start, because it listens on ", address);
+    return absl::OkStatus();
+  }
+  if ((needed & kTokensGuard) != 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "anyone who can reach ", address,
+      " could read and delete all jobs. To require tokens, set --auth required or "
+      "HOLDFAST_AUTH=required (docs/security.md). To open this node on purpose, set --auth "
+      "optional or HOLDFAST_AUTH=optional"));
+}
+
 }  // namespace
 
 absl::StatusOr<SecurityStance> StanceOf(const ServeConfig& config, Safeguards needed,
-                                        DataOrigin origin) {
+                                        DataOrigin origin, const Exposure& exposure) {
   ASSIGN_OR_RETURN(const TlsPlan plan, PlanTls(config));
   SecurityStance stance;
   AddTlsStance(config, plan, &stance);
@@ -78,6 +116,8 @@ absl::StatusOr<SecurityStance> StanceOf(const ServeConfig& config, Safeguards ne
     stance.enforced |= kTokensGuard;
   } else if (config.auth_is_explicit) {
     stance.waived |= kTokensGuard;
+  } else {
+    RETURN_IF_ERROR(AddAuthDefault(config, plan, exposure, needed, &stance));
   }
   // A start with certificates is meant for real clients.
   stance.is_drill = origin == DataOrigin::kCopy && stance.Forgotten(needed) != 0 &&

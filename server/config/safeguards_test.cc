@@ -1,6 +1,7 @@
 #include "server/config/safeguards.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -14,13 +15,18 @@ namespace {
 constexpr Safeguards kUsualGuards = kTokensGuard | kTlsGuards;
 
 absl::StatusOr<SecurityStance> StanceOfFlags(const std::string& flags, Safeguards needed,
-                                             DataOrigin origin = DataOrigin::kOwn) {
+                                             DataOrigin origin = DataOrigin::kOwn,
+                                             const Exposure& exposure = {}) {
   const std::vector<std::string> words = absl::StrSplit(flags, ' ', absl::SkipEmpty());
   std::vector<const char*> argv = {"serve"};
   for (const std::string& word : words) argv.push_back(word.c_str());
   const ParsedServe parsed = ParseServe(static_cast<int>(argv.size()), argv.data());
   if (!parsed.config.has_value()) return absl::InvalidArgumentError(flags);
-  return StanceOf(*parsed.config, needed, origin);
+  return StanceOf(*parsed.config, needed, origin, exposure);
+}
+
+Exposure PublicHttpPort() {
+  return {.is_open_only_on_request = true, .public_ports = {{kHttpTls, "10.0.0.1:7480"}}};
 }
 
 TEST(SecurityStance, TokensAreInheritedUnlessWaived) {
@@ -70,6 +76,52 @@ TEST(SecurityStance, OnlyACopyOnExplicitLoopbackIsADrill) {
   }
   EXPECT_EQ(StanceOfFlags(local + " --tls-dir d", kUsualGuards, DataOrigin::kCopy).value().enforced,
             kUsualGuards);
+}
+
+TEST(SecurityStance, CredentialSettingsRequireTokensWithoutChoosingThem) {
+  for (const std::string flags : {"--tokens-dir t", "--jwt-issuer i"}) {
+    const auto stance = [&](const char* more, Safeguards needed) {
+      return StanceOfFlags(flags + more, needed, DataOrigin::kOwn, PublicHttpPort()).value();
+    };
+    EXPECT_EQ(stance("", 0).enforced, kTokensGuard);
+    EXPECT_EQ(stance("", 0).Chosen(), 0u);
+    EXPECT_EQ(stance("", kTokensGuard).Chosen(), kTokensGuard);
+    EXPECT_EQ(stance(" --auth required", 0).Chosen(), kTokensGuard);
+    EXPECT_EQ(stance(" --auth optional", 0).enforced, 0u);
+  }
+}
+
+TEST(SecurityStance, PublicPortNeedsTokensCertificatesOrARequest) {
+  const auto start = [](const std::string& flags, Safeguards needed = 0) {
+    return StanceOfFlags(flags, needed, DataOrigin::kOwn, PublicHttpPort()).status();
+  };
+  const std::string certificates = "--tls-dir d --tls-client-auth required";
+  for (const std::string& flags :
+       std::vector<std::string>{"", "--tls-dir d", certificates + " --http-tls-mode off",
+                                certificates + " --http-tls-mode prefer"}) {
+    EXPECT_TRUE(absl::IsFailedPrecondition(start(flags))) << flags;
+    EXPECT_TRUE(absl::StrContains(start(flags).message(), "10.0.0.1:7480")) << flags;
+  }
+  for (const std::string& flags :
+       std::vector<std::string>{"--auth optional", "--auth required", certificates}) {
+    EXPECT_TRUE(start(flags).ok()) << flags;
+  }
+  EXPECT_TRUE(start("", kTokensGuard).ok());
+  EXPECT_TRUE(StanceOfFlags("", 0, DataOrigin::kOwn, {.is_open_only_on_request = true}).ok());
+}
+
+TEST(SecurityStance, OlderLevelStaysOpenAndNamesTheChange) {
+  Exposure old = PublicHttpPort();
+  old.is_open_only_on_request = false;
+  for (const auto& [flags, change] :
+       {std::pair("", "does not start, because it listens on 10.0.0.1:7480"),
+        std::pair("--tokens-dir t", "requires tokens, because it has --tokens-dir"),
+        std::pair("--jwt-issuer i", "requires tokens, because it has --jwt-issuer"),
+        std::pair("--tokens-dir t --auth optional", "")}) {
+    const SecurityStance stance = StanceOfFlags(flags, 0, DataOrigin::kOwn, old).value();
+    EXPECT_EQ(stance.enforced, 0u) << flags;
+    EXPECT_EQ(stance.coming_change, change);
+  }
 }
 
 }  // namespace

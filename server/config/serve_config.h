@@ -73,7 +73,7 @@ struct ServeConfig {
   bool hot_jobs_is_explicit = false;
   TlsConfig tls;
   bool tls_client_auth_is_explicit = false;
-  bool auth_is_explicit = false;  // or the node follows its cluster (safeguards.h)
+  bool auth_is_explicit = false;  // or safeguards.h decides
   // server/auth/auth_options.h explains these.
   std::string auth = "optional";  // optional, required
   std::string jwt_keys;

@@ -550,8 +550,9 @@ std::vector<ServeSetting> AuthSettings() {
           OneWordOf(
               "auth", "optional|required", &ServeConfig::auth,
               "Whether clients must authenticate. With optional, a client without credentials "
-              "may do everything except manage tokens. If unset, a node of a secured cluster "
-              "requires tokens")),
+              "may do everything except manage tokens. If unset, a node requires tokens if it has "
+              "--tokens-dir or --jwt-issuer, or belongs to a secured cluster. Any other node "
+              "needs this setting to serve other machines without client certificates")),
       FreeText("tokens-dir", "DIR", &ServeConfig::tokens_dir,
                "Accept the secret in each file NAME.token, with the permissions in NAME.allow"),
       FreeText("jwt-keys", "FILE|URL", &ServeConfig::jwt_keys,

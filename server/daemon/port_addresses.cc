@@ -127,14 +127,30 @@ std::string HandleLoopbackName(const ServeConfig& config, const MembersView& mem
 
 }  // namespace
 
+PortAddresses ConfiguredAddresses(const ServeConfig& config, const Identity& identity) {
+  return {.grpc = ListenAddress(config, identity),
+          .http = config.listen_http,
+          .beanstalk = config.listen_beanstalk,
+          .sqs = config.serves_sqs() ? config.listen_sqs : "",
+          .warning = ""};
+}
+
+absl::StatusOr<std::map<TlsListener, std::string>> PublicPorts(const PortAddresses& addresses) {
+  std::map<TlsListener, std::string> ports;
+  for (const auto& [listener, address] :
+       {std::pair(kGrpcTls, addresses.grpc), std::pair(kHttpTls, addresses.http),
+        std::pair(kBeanstalkTls, addresses.beanstalk), std::pair(kSqsTls, addresses.sqs)}) {
+    if (address.empty() || address.starts_with("unix:")) continue;
+    ASSIGN_OR_RETURN(const std::vector<std::string> found, ResolveListenAddress(address));
+    if (!std::ranges::all_of(found, IsForLoopback)) ports[listener] = address;
+  }
+  return ports;
+}
+
 absl::Status ChoosePortAddresses(const ServeConfig& config, StopReasons* reasons,
                                  ServedData* data) {
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*data->dir));
-  PortAddresses addresses = {.grpc = ListenAddress(config, data->dir->identity()),
-                             .http = config.listen_http,
-                             .beanstalk = config.listen_beanstalk,
-                             .sqs = config.serves_sqs() ? config.listen_sqs : "",
-                             .warning = ""};
+  PortAddresses addresses = ConfiguredAddresses(config, data->dir->identity());
   if (!data->is_new_alone) RETURN_IF_ERROR(AwaitPortNames(addresses, reasons));
   const std::string notice = HandleLoopbackName(config, members, *data->process.tls, &addresses);
   if (!notice.empty() && addresses != data->addresses) {

@@ -269,8 +269,7 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedPort
           .time_zone_release = std::string(TimeZoneDataVersion()),
           .data_path = member->data.dir->path(),
           .disk_reserve_bytes = [member] { return member->disk_watch->FullBelowBytes(); },
-          .prepare =
-              [dir = member->data.dir.get()](FeatureLevel level) { return dir->RaiseLevel(level); },
+          .prepare = std::bind_front(PrepareForLevel, &member->data),
           .warnings =
               [ports, edited = EditedEntries(config.initial_cluster, identity)] {
                 return NodeWarnings(edited, ports->member, ports->listening());
@@ -409,11 +408,10 @@ void ServeCluster(const ServeConfig& config, ServedMember* member) {
   member->upgrade = std::make_unique<FeatureUpgrade>(
       FeatureUpgrade::Parts{.admin = member->admin.get(),
                             .monitor = member->monitor.get(),
+                            .security = member->data.security.get(),
                             .self = member->data.dir->identity().node,
                             .blocking = member->engine->ReaderOf(ShardId(0)),
-                            .prepare = [dir = member->data.dir.get()](FeatureLevel level) {
-                              return dir->RaiseLevel(level);
-                            }});
+                            .prepare = std::bind_front(PrepareForLevel, &member->data)});
   member->service = std::make_unique<ClusterService>(
       ClusterService::Parts{.admin = member->admin.get(),
                             .engine = member->engine.get(),

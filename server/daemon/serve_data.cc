@@ -134,6 +134,10 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
   const bool is_alone = config.initial_cluster.empty() && config.join.empty();
   bool is_expected = false;  // by the members of a cluster
   if (!HoldsNode(config.data_dir)) {
+    // A rebuilt node follows its cluster's level, and --existing has the better error.
+    if (!IsBeingRebuilt(config.data_dir) && !config.existing) {
+      RETURN_IF_ERROR(CheckNewNodeSafeguards(config, *data->process.tls));
+    }
     const absl::Status meant = CheckEmptyIsMeant(config, *data->process.tls, reasons);
     is_expected =
         config.rejoin && !is_alone && !config.existing && absl::IsFailedPrecondition(meant);
@@ -148,7 +152,7 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
   // Without its certificates, the node would wait for the others forever.
-  absl::Status usable = CheckSafeguards(config, *data->dir);
+  absl::Status usable = CheckSafeguards(config, *data->dir, *data->process.tls);
   if (usable.ok() && is_expected) usable = MarkAsJoining(config);
   if (usable.ok()) usable = ChoosePortAddresses(config, reasons, data);
   if (!usable.ok()) {
@@ -224,7 +228,7 @@ absl::Status CheckDataDirReopens(const ServeConfig& config, const NodeTls& tls) 
   ASSIGN_OR_RETURN(
       const std::unique_ptr<const DataDir> dir,
       DataDir::Inspect(config.data_dir, {.node = NodeId(config.node_id), .shards = config.shards}));
-  RETURN_IF_ERROR(CheckSafeguards(config, *dir));
+  RETURN_IF_ERROR(CheckSafeguards(config, *dir, tls));
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*dir));
   RETURN_IF_ERROR(CheckSyncSuits(config, members));
   if (members.members.size() > 1) RETURN_IF_ERROR(CheckClusterSecurity(config, tls));

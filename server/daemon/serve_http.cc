@@ -45,7 +45,7 @@ void WriteWarningMetrics(MetricsText* text) {
   text->Counter("holdfast_warnings_total",
                 "Calls with a warning that this node found, including rejected ones.");
   for (const WarningKind* kind : AllWarningKinds()) {
-    if (!kind->is_from_server && kind != &kWarnJobRefused) continue;
+    if (!kind->is_from_server) continue;
     text->Value(WarningCount(*kind), MetricLabel("code", kind->code));
   }
 }

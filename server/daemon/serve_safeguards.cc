@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -14,19 +15,44 @@
 #include "base/status_macros.h"
 #include "server/auth/gatekeeper.h"
 #include "server/cluster/data_dir/security_record.h"
+#include "server/cluster/members/known_members.h"
 #include "server/cluster/security_keeper.h"
 #include "server/config/address.h"
 #include "server/config/safeguards.h"
+#include "server/daemon/port_addresses.h"
 #include "server/daemon/serve_security.h"
 
 namespace holdfast {
 namespace {
 
+// For the checks before a start. A name that cannot be resolved yet is left to AdoptSafeguards.
+std::map<TlsListener, std::string> ExpectedPublicPorts(const ServeConfig& config,
+                                                       const Identity& identity) {
+  if (config.auth_is_explicit) return {};
+  return PublicPorts(ConfiguredAddresses(config, identity))
+      .value_or(std::map<TlsListener, std::string>());
+}
+
 absl::StatusOr<SecurityStance> StanceOnData(const ServeConfig& config, const Identity& identity,
-                                            const SecurityRecord& record) {
+                                            const SecurityRecord& record,
+                                            std::map<TlsListener, std::string> public_ports) {
   const bool is_copy = record.cluster_id != identity.cluster.cluster_id &&
                        record.cluster_id != identity.fenced_cluster_id;
-  return StanceOf(config, record.needed(), is_copy ? DataOrigin::kCopy : DataOrigin::kOwn);
+  return StanceOf(config, record.needed(), is_copy ? DataOrigin::kCopy : DataOrigin::kOwn,
+                  {.is_open_only_on_request = identity.level >= kLevelOfClosedNodes,
+                   .public_ports = std::move(public_ports)});
+}
+
+// For a node with peers. CheckClusterSecurity covers an explicit `auth`.
+absl::Status CheckTlsForImpliedTokens(const ServeConfig& config, const SecurityStance& stance,
+                                      const NodeTls& tls) {
+  if (config.auth_is_explicit || (stance.enforced & kTokensGuard) == 0 || tls.dialer() != nullptr) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      stance.by_default != 0 ? "with --tokens-dir or --jwt-issuer, " : "",
+      "the cluster requires tokens, so its nodes need TLS: set --tls-dir, with --tls-mode "
+      "require or prefer. To open this node on purpose, add --auth optional"));
 }
 
 CredentialSources CredentialSourcesOf(const ServeConfig& config) {
@@ -63,6 +89,13 @@ std::string FlagThatSuggestsProxy(const ServeConfig& config, const ListeningPort
   return IsHostForLocalClients(url.substr(url.rfind('/') + 1)) ? "" : "--sqs-public-url";
 }
 
+std::string ComingChangeFinding(const SecurityStance& stance) {
+  return absl::StrCat("from feature level ", kLevelOfClosedNodes.value(), ", a node like this one ",
+                      stance.coming_change,
+                      ". Before holdfast cluster upgrade, set --auth required, or --auth optional "
+                      "to stay open");
+}
+
 void LogNewOpenDoors(const ListeningPorts& ports, ServedData* data) {
   std::vector<std::string> doors = OpenDoors(data->process, *data->security, ports);
   for (const std::string& door : doors) {
@@ -95,16 +128,38 @@ void TakeSecurityReports(const SecurityKeeper::Reports& reports, StopReasons* re
 
 }  // namespace
 
-absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data) {
+absl::Status CheckNewNodeSafeguards(const ServeConfig& config, const NodeTls& tls) {
+  // A node that joins over TLS may inherit tokens. AdoptSafeguards decides once it has joined.
+  const bool may_join = config.names_others() &&
+                        (config.rejoin || !config.join.empty() || config.founder() == nullptr);
+  if (may_join && tls.dialer() != nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const SecurityStance stance,
+                   StanceOf(config, /*needed=*/0, DataOrigin::kOwn,
+                            {.is_open_only_on_request = true,
+                             .public_ports = ExpectedPublicPorts(config, Identity())}));
+  return config.names_others() ? CheckTlsForImpliedTokens(config, stance, tls) : absl::OkStatus();
+}
+
+absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data, const NodeTls& tls) {
   ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data.path()));
-  return StanceOnData(config, data.identity(), record).status();
+  ASSIGN_OR_RETURN(
+      const SecurityStance stance,
+      StanceOnData(config, data.identity(), record, ExpectedPublicPorts(config, data.identity())));
+  ASSIGN_OR_RETURN(const MembersView members, KnownMembers(data));
+  return members.members.size() > 1 ? CheckTlsForImpliedTokens(config, stance, tls)
+                                    : absl::OkStatus();
 }
 
 absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& members,
                              ServedData* data) {
   const Identity& identity = data->dir->identity();
   ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data->dir->path()));
-  ASSIGN_OR_RETURN(const SecurityStance stance, StanceOnData(config, identity, record));
+  std::map<TlsListener, std::string> public_ports;
+  if (!config.auth_is_explicit) {
+    ASSIGN_OR_RETURN(public_ports, PublicPorts(data->addresses));
+  }
+  ASSIGN_OR_RETURN(const SecurityStance stance,
+                   StanceOnData(config, identity, record, std::move(public_ports)));
   data->security = std::make_unique<SecurityKeeper>(
       SecurityKeeper::Options{.data_dir = data->dir->path(),
                               .cluster_id = identity.cluster.cluster_id,
@@ -112,20 +167,27 @@ absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& membe
                               .stance = stance,
                               .sources = CredentialSourcesOf(config)},
       record);
-  const bool has_others = members.members.size() > 1;
-  if (has_others) RETURN_IF_ERROR(CheckClusterSecurity(config, *data->process.tls));
-  if (RequiresTokens(*data->security) && config.auth != "required") {
-    if (has_others && data->process.tls->dialer() == nullptr) {
-      return absl::FailedPreconditionError(
-          "the cluster requires tokens, so its nodes need TLS: set --tls-dir, with --tls-mode "
-          "require or prefer. To open this node on purpose, add --auth optional");
-    }
-    spdlog::info("this node requires tokens, because its cluster does");
+  if (members.members.size() > 1) {
+    RETURN_IF_ERROR(CheckClusterSecurity(config, *data->process.tls));
+    RETURN_IF_ERROR(CheckTlsForImpliedTokens(config, stance, *data->process.tls));
+  }
+  if (RequiresTokens(*data->security) && !config.auth_is_explicit) {
+    spdlog::info(
+        "this node requires tokens, because {}",
+        stance.by_default != 0 ? "it has --tokens-dir or --jwt-issuer" : "its cluster does");
   }
   if (const Safeguards waived = record.required & stance.waived; waived != 0) {
     spdlog::warn("explicit settings override the cluster's need for {}", SafeguardsText(waived));
   }
   return data->security->Observe(members, {}).status();
+}
+
+absl::Status PrepareForLevel(ServedData* data, FeatureLevel level) {
+  // The node may have lost its setting in a restart since FeatureUpgrade checked it.
+  if (level >= kLevelOfClosedNodes && data->security->LacksAuthSetting()) {
+    return absl::FailedPreconditionError(ComingChangeFinding(data->security->stance()));
+  }
+  return data->dir->RaiseLevel(level);
 }
 
 void FollowSafeguards(const ClusterMonitor::Reports& reports, StopReasons* reasons,
@@ -172,6 +234,7 @@ std::vector<std::string> OpenDoors(const ServedProcess& process, const SecurityK
     doors.emplace_back(
         "tokens and jobs may cross the network unencrypted: require TLS on all ports");
   }
+  if (security.LacksAuthSetting()) doors.push_back(ComingChangeFinding(stance));
   return doors;
 }
 

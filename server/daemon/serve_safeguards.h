@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "queue/model/feature_level.h"
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/config/serve_config.h"
@@ -17,13 +18,22 @@
 
 namespace holdfast {
 
-// Errors: those of ReadSecurityRecord and StanceOf.
-absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data);
+// Rejects settings with which a new node would not start, before it has a directory or a cluster.
+// Errors: those of StanceOf; FAILED_PRECONDITION if it requires tokens, and lacks TLS for its
+// peers.
+absl::Status CheckNewNodeSafeguards(const ServeConfig& config, const NodeTls& tls);
+
+// The same for a used directory. Errors: those, and those of ReadSecurityRecord and KnownMembers.
+absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data, const NodeTls& tls);
 
 // Sets data->security. Call it once the node has its members, and before a port serves clients.
-// Errors: those of CheckSafeguards, CheckClusterSecurity and WriteSecurityRecord.
+// Errors: those of CheckSafeguards, PublicPorts, CheckClusterSecurity and WriteSecurityRecord.
 absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& members,
                              ServedData* data);
+
+// Stores the level in the data directory, before the cluster raises it. Any thread; blocks. Errors:
+// FAILED_PRECONDITION if the level needs an `auth` setting; those of DataDir::RaiseLevel.
+absl::Status PrepareForLevel(ServedData* data, FeatureLevel level);
 
 // Updates the record, and logs new open doors. Stops a node that learns of a safeguard that its
 // settings have forgotten. Any thread; never blocks.

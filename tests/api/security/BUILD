@@ -110,3 +110,16 @@ holdfast_python_test(
     main = "remembered_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "defaults_test",
+    size = "medium",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//tests/data:level9/killed.tar.xz",
+    ],
+    main = "defaults_test.py",
+    tags = ["no-tsan"],
+)

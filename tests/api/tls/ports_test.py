@@ -251,7 +251,7 @@ class CertificateTest(InFolder):
         wait_until(lambda: text in node.text("cluster status"))
 
     def test_only_plaintext_beyond_loopback_causes_a_warning(self) -> None:
-        node = TlsNode(self, listen_beanstalk="0.0.0.0:0", tls_mode="prefer")
+        node = TlsNode(self, listen_beanstalk="0.0.0.0:0", tls_mode="prefer", auth="optional")
         node.wait_ready()
         self.assertRegex(node.text("cluster status"), r"0\.0\.0\.0:\d+ .*plaintext")
         node.restart_with(tls_mode="require")

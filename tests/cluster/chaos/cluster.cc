@@ -226,6 +226,8 @@ absl::Status Cluster::Start(int node) {
                            .log_path = absl::StrCat(options_.directory, "/log", node)};
   // Through `env`, so that the preloaded libraries affect only the node and not `ip`.
   options.prefix.emplace_back("/usr/bin/env");
+  // The nodes listen beyond loopback. Releases without this setting would refuse a flag.
+  options.prefix.emplace_back("HOLDFAST_AUTH=optional");
   for (const auto& [name, value] : EnvironmentOf(at)) {
     options.prefix.push_back(absl::StrCat(name, "=", value));
   }

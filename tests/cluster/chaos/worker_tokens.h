@@ -1,6 +1,6 @@
 // The token of some workers, which a fault replaces and revokes.
 //
-// The nodes run with the default `--auth optional` and without TLS. They check a token whenever a
+// The nodes run with `--auth optional` and without TLS. They check a token whenever a
 // client sends one, so all other clients can stay anonymous.
 //
 // Thread-safety: Current from any thread, the other methods from one.
