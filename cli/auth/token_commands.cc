@@ -234,13 +234,13 @@ absl::Status RunTokenRevoke(const TokenArguments& arguments, Client* client, Cli
   const std::string& name = arguments.request.name();
   // In a script, a failed list must not prevent the revocation.
   const absl::StatusOr<std::vector<auth::v1::Token>> tokens = FetchAllTokens(client);
-  if (!arguments.yes && arguments.data_dir.empty() && WasTypedAtTerminal()) {
-    RETURN_IF_ERROR(tokens.status());
-    const bool is_last = IsLastAdminToken(*tokens, name);
+  if (!arguments.yes && arguments.data_dir.empty()) {
+    if (WasTypedAtTerminal()) RETURN_IF_ERROR(tokens.status());
+    const bool is_last = tokens.ok() && IsLastAdminToken(*tokens, name);
     const std::string action = absl::StrCat(
         "revoke ", Printable(name), ", the last stored admin token (to create another, ",
         "you may need holdfast token create --data-dir on a node)");
-    if (is_last && !AskToConfirm(context, action)) return absl::OkStatus();
+    if (is_last && !ConfirmRisk(context, action)) return absl::OkStatus();
   }
   auth::v1::RevokeTokenRequest request;
   request.set_name(name);
@@ -330,7 +330,7 @@ void AddTokenCommands(CLI::App* app, CliContext* context) {
   CLI::App* const revoke = add("revoke", "Deletes a token and ends its streams", RunTokenRevoke);
   add("whoami", "Shows your identity, permissions and limits", RunTokenWhoami);
   AddTokenCreateFlags(create, arguments.get());
-  AddYesFlag(revoke, &arguments->yes);
+  revoke->add_flag("--yes", arguments->yes, "Do not ask, even for the last admin token");
   for (CLI::App* command : {create, revoke}) {
     command->add_option("name", *arguments->request.mutable_name(), "The token's name")->required();
   }

@@ -4,6 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     private = [
+        "bench_confirmation.h",
         "bench_run.h",
         "scenarios.h",
     ],

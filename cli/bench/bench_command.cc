@@ -7,13 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "base/spare_poller.h"
+#include "cli/bench/bench_confirmation.h"
 #include "cli/bench/bench_run.h"
 #include "cli/bench/scenarios.h"
 #include "cli/flags/credential_flags.h"
-#include "cli/flags/terminal.h"
 #include "client/endpoint_list.h"
 
 namespace holdfast {
@@ -118,23 +117,6 @@ std::string WhyNotLibrary(const CLI::App& app, const std::string& scenario,
   return "";
 }
 
-// Most scenarios delete every job that they can reserve. False, after a message: do not run.
-bool ConfirmBenchQueue(const std::string& scenario, const std::string& queue) {
-  const bool deletes = scenario != "ping" && !scenario.starts_with("enqueue");
-  if (!deletes || queue.starts_with("bench")) return true;
-  if (!WasTypedAtTerminal()) {
-    std::fprintf(stderr, "holdfast bench: warning: this deletes all ready jobs of %s\n",
-                 Printable(queue).c_str());
-    return true;
-  }
-  if (AskYesOrNo(absl::StrCat("delete the ready jobs of ", Printable(queue),
-                              ", including those that the benchmark did not add"))) {
-    return true;
-  }
-  std::fputs("holdfast bench: nothing was changed\n", stderr);
-  return false;
-}
-
 void AddLoadFlags(CLI::App* app, BenchOptions* options, uint64_t* backlog) {
   const auto add = [&](const char* flag, auto& value, const char* help, auto low, auto high) {
     using T = std::decay_t<decltype(value)>;
@@ -199,7 +181,7 @@ int RunBenchCommand(int argc, const char* const* argv) {
       ->check(CLI::IsMember({"text", "json"}));
   CredentialFlags credentials;
   credentials.AddTo(&app);
-  app.add_flag("--yes", yes, "Do not ask for confirmation on a terminal");
+  app.add_flag("--yes", yes, "Do not ask, and delete the jobs that are already in --queue");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -211,7 +193,8 @@ int RunBenchCommand(int argc, const char* const* argv) {
     std::fprintf(stderr, "holdfast bench: cannot use --client library: %s\n", why_not.c_str());
     return 2;
   }
-  if (!yes && !ConfirmBenchQueue(scenario, options.queue)) return 1;
+  const bool deletes = scenario != "ping" && !scenario.starts_with("enqueue");
+  if (deletes && !yes && !ConfirmBenchDeletions(options)) return 1;
   const Scenario& runs = Scenarios().at(scenario);
   if (backlog > 0 && !Fill(options, backlog)) return 1;
   // A SparePoller starts gRPC's callback threads. One of them would then read each response for the

@@ -14,7 +14,6 @@
 #include "cli/cluster/node_argument.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"
-#include "cli/flags/terminal.h"
 #include "queue/model/feature_level.h"
 
 namespace holdfast {
@@ -75,10 +74,10 @@ void RunMoveMember(CliContext* context, const ClusterArguments& arguments) {
                             "address cannot be corrected without a quorum\n")
                    .c_str(),
                stderr);
-    if (!arguments.yes && WasTypedAtTerminal()) {
+    if (!arguments.yes) {
       const std::string question =
           absl::StrCat("move node ", arguments.node, " to ", Printable(arguments.address));
-      if (!AskToConfirm(context, question)) return;
+      if (!ConfirmRisk(context, question)) return;
       request.set_force(true);
     }
   }
@@ -132,8 +131,8 @@ void RunDemoteMember(CliContext* context, const ClusterArguments& arguments) {
   if (!view.has_value()) return;
   if (const std::string risk = RiskOfDemotion(*view, arguments.node); !risk.empty()) {
     std::fprintf(stderr, "holdfast: warning: %s\n", risk.c_str());
-    if (!arguments.yes && WasTypedAtTerminal() &&
-        !AskToConfirm(context, absl::StrCat("make node ", arguments.node, " a standby"))) {
+    if (!arguments.yes &&
+        !ConfirmRisk(context, absl::StrCat("make node ", arguments.node, " a standby"))) {
       return;
     }
   }
@@ -198,7 +197,7 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
   command = AddOnNode(
       cluster, "demote", "Makes a voter or a learner a standby", demote,
       [context](const ClusterArguments& arguments) { RunDemoteMember(context, arguments); });
-  AddYesFlag(command, &demote->yes);
+  command->add_flag("--yes", demote->yes, "Do not ask, and demote the node despite any risk");
 
   auto move = std::make_shared<ClusterArguments>();
   command = AddOnNode(

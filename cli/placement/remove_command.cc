@@ -56,36 +56,38 @@ void RunRemovalDryRun(CliContext* context, uint64_t node) {
   std::fputs(context->Pastable(PlacementOutcomeText(*plan)).c_str(), stdout);
 }
 
-// A repeated removal succeeds, so a mistyped number would look like success.
-void WarnIfNoMember(CliContext* context, uint64_t node) {
+// A repeated removal succeeds, so a mistyped number would look like success. True if it warned.
+bool WarnIfNoMember(CliContext* context, uint64_t node) {
   const auto view = context->client().Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-  if (!view.ok() || std::ranges::count(view->members(), node, &v1::Member::node_id) > 0) return;
+  if (!view.ok() || std::ranges::count(view->members(), node, &v1::Member::node_id) > 0)
+    return false;
   const std::string line = absl::StrCat("holdfast: warning: node ", node,
                                         " is not a member, so there is nothing to remove\n");
   std::fputs(line.c_str(), stderr);
+  return true;
 }
 
 // True if the node should be removed.
 bool ConfirmRemoval(CliContext* context, const RemoveArguments& arguments) {
-  const bool asks = !arguments.yes && isatty(STDIN_FILENO) != 0;
   const auto plan = FetchRemovalPlan(&context->client(), arguments.node);
   std::vector<std::string> risks;
   if (plan.ok()) {
     risks.assign(plan->risks().begin(), plan->risks().end());
-    WarnIfNoMember(context, arguments.node);
   } else if (absl::IsUnimplemented(plan.status()) || absl::IsResourceExhausted(plan.status()) ||
-             (absl::IsFailedPrecondition(plan.status()) && !asks)) {
+             (absl::IsFailedPrecondition(plan.status()) && arguments.yes)) {
     // The plan reflects one node's view. The removal itself gets the cluster's decision.
     risks.emplace_back(plan.status().message());
   } else {
     context->Fail(plan.status());
     return false;
   }
+  if (WarnIfNoMember(context, arguments.node)) return true;
   for (const std::string& risk : risks) {
     std::fprintf(stderr, "holdfast: warning: %s\n", context->Pastable(Printable(risk)).c_str());
   }
-  if (risks.empty() || !asks) return true;
-  return AskToConfirm(context, absl::StrCat("remove node ", arguments.node, " permanently"));
+  if (risks.empty() || arguments.yes) return true;
+  const std::string action = absl::StrCat("remove node ", arguments.node, " permanently");
+  return isatty(STDIN_FILENO) != 0 ? AskToConfirm(context, action) : ConfirmRisk(context, action);
 }
 
 // With a number of replicas, a removal goes on after the command, and may have to wait.
@@ -127,7 +129,7 @@ void AddRemoveCommand(CLI::App* cluster, CliContext* context) {
       cluster->add_subcommand("remove", "Removes a node from the cluster permanently");
   AddNodeArgument(command, &arguments->node);
   command->add_flag("--dry-run", arguments->dry_run, "Only list the moves and the risks");
-  AddYesFlag(command, &arguments->yes);
+  command->add_flag("--yes", arguments->yes, "Do not ask, and remove the node despite any risk");
   command->callback([context, arguments] { RunRemoveMember(context, *arguments); });
 }
 

@@ -146,11 +146,16 @@ class Resizer {
       };
       if (id > gap || std::ranges::none_of(view.nodes(), stays_in_its_zone)) apart.push_back(id);
     }
-    if (apart.empty()) return true;
+    if (apart.empty() || context_->client().warnings()->Accepts(kWarnResizeRemovesRegion))
+      return true;
     const std::string nodes = NumberedText("node", apart);
-    if (!context_->Warn(kWarnResizeRemovesRegion, "", "This concerns " + nodes + ".")) return false;
-    return arguments_.dry_run || arguments_.yes || !WasTypedAtTerminal() ||
-           AskToConfirm(context_, "remove " + nodes);
+    const std::string detail = "This concerns " + nodes + ".";
+    const bool needs_answer = !arguments_.dry_run && !arguments_.yes;
+    if (needs_answer && !WasTypedAtTerminal()) {
+      return context_->Warn(kWarnResizeRemovesRegion, "", detail);
+    }
+    context_->client().warnings()->Log(kWarnResizeRemovesRegion, "", detail);
+    return !needs_answer || AskToConfirm(context_, "remove " + nodes);
   }
 
   std::string ShrinkObstacle(const plv1::PlacementView& view) const {
@@ -300,7 +305,7 @@ void AddResizeCommand(CLI::App* cluster, CliContext* context) {
   AddDuration(command, "--wait-timeout", &arguments->wait.timeout,
               "Stop waiting after this long, with exit code 10; default: no limit");
   command->add_flag("--dry-run", arguments->dry_run, "Only list the steps")->excludes("--wait");
-  AddYesFlag(command, &arguments->yes);
+  command->add_flag("--yes", arguments->yes, "Do not ask, and remove the nodes despite any risk");
   command->callback([context, arguments] { Resizer(context, arguments.get()).Run(); });
 }
 

@@ -30,7 +30,7 @@ def describe(windows: list[Any]) -> str:
 
 def run_window(lab: Lab, server: Server, options: Any) -> Any:
     return lab.ask("bench", options.scenario, "--endpoint", server.address, "--queue", "load",
-                   "--rate", options.cycles, "--seconds", options.window)
+                   "--rate", options.cycles, "--seconds", options.window, "--yes")
 
 
 def run_load(lab: Lab, options: Any) -> Iterator[str]:

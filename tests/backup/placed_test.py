@@ -232,7 +232,7 @@ class Recovery(Case):
         for node in [node.start() for node in nodes[1:3]]:
             node.wait_ready()
         for lost in (4, 5):
-            first.cli("cluster", "remove", lost)
+            first.cli("cluster", "remove", lost, "--yes")
         self.assertEqual({tuple(shard["voters"])
                           for shard in self.settle(first, "placement")["shards"]}, {(1, 2, 3)})
         self.assertEqual(bodies(first, queues[1]), [b"old", b"recent", b"unflushed"])
@@ -252,7 +252,7 @@ class Recovery(Case):
         self.assertEqual([self.recover(first, shard) for shard in range(self.SHARDS)], [1, 2, 2, 2])
         first.start().wait_ready()
         for lost in (2, 3):
-            first.cli("cluster", "remove", lost)
+            first.cli("cluster", "remove", lost, "--yes")
         wait_until(lambda: len(first.ask("cluster", "placement")["nodes"]) == 1)
         # No table of members that was lost with shard 0 can have this version.
         self.assertGreaterEqual(first.ask("cluster", "status", codes=range(11))["version"], STEP)

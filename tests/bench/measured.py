@@ -45,7 +45,7 @@ def bench(binary: process.StrPath, endpoint: str, scenario: str, *arguments: obj
     """
     if not {"--client", "--connections"} & set(arguments):
         arguments = (*arguments, *OWN_CALLS)
-    result = client(binary, endpoint, "bench", scenario, *arguments)
+    result = client(binary, endpoint, "bench", scenario, *arguments, "--yes")
     if result["failures"]:
         raise Failed(f"bench {scenario}: {result['first_failure']}")
     return result

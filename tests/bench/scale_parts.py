@@ -27,7 +27,7 @@ MOVED_QUEUES = QUEUES[:64]
 def bench_each(node: Node, queues: list[str], *arguments: object) -> tuple[int, float]:
     """Runs `holdfast bench` for all queues at once. Returns the jobs and the seconds."""
     def run(queue: str) -> int:
-        result = node.ask("bench", *arguments, "--queue", queue, timeout_s=SETTLE_S)
+        result = node.ask("bench", *arguments, "--queue", queue, "--yes", timeout_s=SETTLE_S)
         if result["failures"]:
             raise Failed(f"bench {arguments[0]}: {result['first_failure']}")
         return int(result["jobs"])

@@ -163,7 +163,7 @@ class Travels(OutboxTest):
                                        join=node.address))
         for shard in (0, 1):
             lead(other, 2, shard)
-        other.wait_until(lambda: other.cli("cluster", "remove", 1), ignore=AssertionError)
+        other.wait_until(lambda: other.cli("cluster", "remove", 1, "--yes"), ignore=AssertionError)
         self.check_each_arrives_once(other)
 
     def test_clock_steps_stall_no_job_and_end_no_batch(self) -> None:

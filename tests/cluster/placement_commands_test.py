@@ -110,10 +110,10 @@ class PlacementCommandsTest(unittest.TestCase):
         mistyped = first.cli("cluster", "remove", 9)
         self.assertIn("node 9 is not a member now", mistyped.stdout)
         self.assertIn("there is nothing to remove", mistyped.stderr)
-        removal = first.cli("cluster", "remove", 2).stdout
+        removal = first.cli("cluster", "remove", 2, "--yes").stdout
         self.assertIn("node 2 leaves once its shards have moved", removal)
         self.assertNotIn("will have only", removal)
-        self.assertIn("will have only 2", first.cli("cluster", "remove", 4).stdout)
+        self.assertIn("will have only 2", first.cli("cluster", "remove", 4, "--yes").stdout)
 
     def test_a_replicas_flag_that_differs_from_the_cluster_gets_one_warning(self):
         node = self.enterContext(Node(BINARY, shards=1, replicas=3))

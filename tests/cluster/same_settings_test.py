@@ -140,7 +140,7 @@ class SameSettingsTest(unittest.TestCase):
         first, _, third = self.found(join=None)
         third.settings["existing"] = "yes"
         self.assert_has_the_jobs(third.restart())
-        first.cli("cluster", "remove", 3)
+        first.cli("cluster", "remove", 3, "--yes")
         self.assert_exits(third, "was removed")
         self.assert_exits(third.start(), "holdfast exits")
         self.assertTrue((third.data / "identity.json").exists())
@@ -188,7 +188,7 @@ class SameSettingsTest(unittest.TestCase):
 
     def test_a_removed_founder_founds_nothing(self):
         first, second, third = self.found(join=None)
-        first.cli("cluster", "remove", 3)
+        first.cli("cluster", "remove", 3, "--yes")
         self.assert_exits(third, "was removed")
         for node in [wipe(first), wipe(second), third]:
             node.start()

@@ -66,7 +66,8 @@ class Slots(unittest.TestCase):
         second = self.enterContext(Node(HOLDFAST, shards=1, node_id=2, listen=address,
                                         join=first.address))
         lead(second, 2)
-        second.wait_until(lambda: second.cli("cluster", "remove", 1), ignore=AssertionError)
+        second.wait_until(lambda: second.cli("cluster", "remove", 1, "--yes"),
+                          ignore=AssertionError)
 
         self.assert_refused(FORGOTTEN, second, 1)
         self.assertEqual(enqueue(second, 2).results, added.results)

@@ -93,7 +93,7 @@ class StandbyMetricsTest(unittest.TestCase):
         lacked_since = self.enqueue(first)
         wait_until(lambda: self.check_lag(first, lacked_since) > 1)
         self.assertEqual(first.metrics()[PROTECTED], 0)
-        first.cli("cluster", "remove", 10)
+        first.cli("cluster", "remove", 10, "--yes")
         for node in voters:
             node.wait_until(lambda node=node: not standby_series(node))
             node.wait_until(lambda node=node: "standby_unprotected" not in problems_of(node))

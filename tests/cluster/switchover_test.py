@@ -171,13 +171,18 @@ class InterruptionTest(RegionsCase):
 
 
 class CommandsTest(RegionsCase):
-    def test_resize_warns_before_it_removes_a_promoted_standby(self) -> None:
+    def test_resize_removes_a_promoted_standby_only_on_request(self) -> None:
         self.found(3, [10])
         self.switch(self.first, (*EAST, 10))
-        self.refused(1, "[resize_removes_region]", "resize", 3, "--warnings", "error")
+        self.refused(1, "[resize_removes_region]", "resize", 3)
+        self.assertIn("[resize_removes_region]",
+                      self.first.cli("cluster", "resize", 3, "--dry-run").stderr)
+        accepted = self.first.cli("cluster", "resize", 3, "--dry-run",
+                                  "--accept", "resize_removes_region")
+        self.assertEqual(accepted.stderr, "")
         self.assertIn("remove node 10? [y/N]", type_line(self.first, "cluster resize 3").stderr)
         self.assertEqual(self.states()[10], "voter")
-        done = self.first.cli("cluster", "resize", 3, *LIMIT)
+        done = self.first.cli("cluster", "resize", 3, "--yes", *LIMIT)
         self.assertIn("[resize_removes_region]", done.stderr)
         self.assertIn("remove node 10", done.stdout)
 
@@ -243,10 +248,12 @@ class CommandsTest(RegionsCase):
         declined = type_line(self.first, "cluster demote 10")
         self.assertEqual(declined.returncode, 1)
         self.assertRegex(declined.stderr, r"one failure would stop it\n.*a standby\? \[y/N\]")
+        self.refused(1, "Add --yes to make node 10 a standby", "demote", 10)
         self.assertEqual(self.states()[10], "voter")
-        self.assertIn("the cluster has 1 voter", self.first.cli("cluster", "demote", 10).stderr)
+        self.assertIn("the cluster has 1 voter",
+                      self.first.cli("cluster", "demote", 10, "--yes").stderr)
         wait_until(lambda: self.states()[10] == "standby")
-        self.first.cli("cluster", "remove", 10, *PATIENT)
+        self.first.cli("cluster", "remove", 10, "--yes", *PATIENT)
         wait_until(lambda: self.states() == {1: "voter"})
 
     def test_resize_leaves_standbys_alone(self):

@@ -53,7 +53,7 @@ class WeakStatesTest(StandbyCase):
         regions = self.start(**ONE_VOTER)
         voter = regions[1]
         self.assertIn("last standby", voter.cli("cluster", "remove", 10, "--dry-run").stdout)
-        self.assertIn("last standby", voter.cli("cluster", "remove", 10).stderr)
+        self.assertIn("last standby", voter.cli("cluster", "remove", 10, "--yes").stderr)
         await_only(voter, "standby_removed", "one_disk")
         voter.wait_until(lambda: len(self.status(voter)["members"]) == 1)
         await_only(voter.restart().wait_ready(), "one_disk")

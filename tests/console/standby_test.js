@@ -32,7 +32,7 @@ it('shows the role, the lag and the protection of a standby', async () => {
   await user.page.setViewportSize(PHONE);
   assert(await user.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
 
-  await voter.cli('cluster', 'remove', '10');
+  await voter.cli('cluster', 'remove', '10', '--yes');
   await user.sees('the last standby was removed');
   await user.open('');
   await user.sees('The cluster is left on one disk');

@@ -184,6 +184,15 @@ class ChartTest(unittest.TestCase):
         arguments, environment = invocation(container, {})
         self.assertEqual((arguments[0], environment["HOLDFAST_WARNINGS"]), ("cluster", "error"))
 
+    def test_only_a_hook_that_shrinks_accepts_the_removal_of_a_region(self) -> None:
+        accepts = {
+            arguments[0]: environment.get("HOLDFAST_ACCEPT")
+            for pod in pod_templates(render({}))
+            for container in pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
+            if container["name"] == "resize"
+            for arguments, environment in [invocation(container, {})]}
+        self.assertEqual(accepts, {"cluster": None, "kubernetes": "resize_removes_region"})
+
     def test_immutable_fields_are_those_of_the_released_chart(self):
         old, new = (only("StatefulSet", render({}, chart=chart))["spec"]
                     for chart in (RELEASED_CHART, CHART))

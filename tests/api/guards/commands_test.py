@@ -56,6 +56,11 @@ class CommandsTest(unittest.TestCase):
     def test_benchmark_asks_before_it_consumes_a_real_queue(self) -> None:
         self.assert_declined("bench consume --queue mail", "delete the ready jobs of mail, .*")
         self.assert_unasked("bench cycle --jobs 1 --in-flight 1")
+        self.node.cli("enqueue", "benchmarks-1", "x", "--delay", "1h")
+        for queue, flags in ("mail", "mail"), ("benchmarks-1", "benchmarks --queues 2"):
+            done = type_line(self.node, f"bench consume --queue {flags}", "y", in_script=True)
+            self.assertEqual(done.returncode, 1, done)
+            self.assertRegex(done.stderr, f"would delete the jobs of {queue}. .*--yes")
         self.assertEqual(self.ready(), 3)
         self.assert_unasked("bench consume --queue mail --in-flight 1 --yes")
         self.assertEqual(self.ready(), 0)
@@ -150,6 +155,8 @@ class CommandsTest(unittest.TestCase):
         create_on_disk("new")
         self.assert_unasked("token revoke old")
         self.assert_declined("token revoke new", "revoke new, the last stored admin token .*")
+        self.assertIn("Add --yes", self.node.cli("token", "revoke", "new", codes=[1]).stderr)
+        self.assertEqual([token["name"] for token in self.node.ask("token", "list")], ["new"])
         self.assertEqual(type_line(self.node, "token revoke new", "y").returncode, 0)
         create_on_disk("rescue")
         self.assertEqual([token["name"] for token in self.node.ask("token", "list")], ["rescue"])

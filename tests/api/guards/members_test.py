@@ -45,6 +45,8 @@ class MembersTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1, done)
         self.assertRegex(done.stderr, f"warning: {risk}")
         self.assertIn(QUESTION, done.stderr)
+        self.assertRegex(node.cli("cluster", "remove", removed, codes=[1]).stderr,
+                         f"(?s)warning: {risk}.*Add --yes to remove node {removed}")
         self.assertEqual(states(node), before)
 
     def test_removal_before_the_replacement_asks_and_is_never_called_safe(self) -> None:
@@ -52,9 +54,10 @@ class MembersTest(unittest.TestCase):
         self.assert_declined(first, 3, "without node 3, each shard would have only 2 replicas")
         self.assertEqual(type_line(first, "cluster remove 3", "y").returncode, 0)
         await_members(first, 1, 2)
-        # Without a terminal, a script is warned and goes on.
-        self.assertIn("would lose all jobs", first.cli("cluster", "remove", 2).stderr)
+        self.assertIn("would lose all jobs", first.cli("cluster", "remove", 2, "--yes").stderr)
         await_members(first, 1)
+        # A script that runs twice changes nothing, so it needs no answer.
+        first.cli("cluster", "remove", 2)
 
         text = first.cli("cluster", "placement", *WAIT).stdout
         self.assertIn("shards 0, 1: endangered, because 2 replicas are missing", text)
@@ -107,7 +110,7 @@ class MembersTest(unittest.TestCase):
         self.assert_declined(first, 4, "shard 1 has lost its majority and needs node 4")
 
         # The warning says to keep the disk, because it can still bring the shard back.
-        first.cli("cluster", "remove", 4)
+        first.cli("cluster", "remove", 4, "--yes")
         cluster[3].start()
         job = wait_until(lambda: first.ask("peek", queue, codes=ANY_CODE))
         self.assertEqual(job["body"], "kept")
@@ -128,7 +131,9 @@ class MembersTest(unittest.TestCase):
 
         self.assertIn("too old", first.cli("cluster", "remove", 2, "--dry-run", codes=[1]).stderr)
         self.assertIn(QUESTION, type_line(first, "cluster remove 2").stderr)
-        self.assertIn("warning: the cluster is too old", first.cli("cluster", "remove", 2).stderr)
+        self.assertIn("Add --yes", first.cli("cluster", "remove", 2, codes=[1]).stderr)
+        self.assertIn("warning: the cluster is too old",
+                      first.cli("cluster", "remove", 2, "--yes").stderr)
 
     def test_mistyped_address_costs_no_quorum_and_can_be_corrected(self) -> None:
         cluster = self.start(3)
@@ -146,6 +151,12 @@ class MembersTest(unittest.TestCase):
         first.cli("cluster", "move", 3, cluster[2].address)
         first.cli("cluster", "placement", *WAIT)
 
+    def test_script_cannot_move_one_of_two_voters(self) -> None:
+        first, second = self.start(2)
+        self.assertIn("Add --yes",
+                      first.cli("cluster", "move", 2, ports.reserve_address(), codes=[1]).stderr)
+        self.assertEqual(first.ask("cluster", "status")["members"][1]["address"], second.address)
+
     def test_script_cannot_move_a_node_that_a_majority_needs(self) -> None:
         for settings, confirmation in (({}, "--yes"), ({"replicas": 3}, "")):
             with self.subTest(settings):
@@ -153,8 +164,8 @@ class MembersTest(unittest.TestCase):
                 third.stop()
                 await_down(first, 3)
                 address = ports.reserve_address()
-                self.assertIn("without node 3 a majority needs it",
-                              first.cli("cluster", "move", 2, address, codes=[1]).stderr)
+                self.assertRegex(first.cli("cluster", "move", 2, address, codes=[1]).stderr,
+                                 "a quorum needs node 2.*\n.*Add --yes to move node 2")
                 first.cli("enqueue", "q", "x")
                 for harmless in (2, second.address), (3, ports.reserve_address()):
                     self.assertEqual(first.cli("cluster", "move", *harmless).stderr, "")

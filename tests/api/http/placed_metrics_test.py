@@ -95,9 +95,9 @@ class PlacedMetricsTest(unittest.TestCase):
         first = self.nodes[0]
         first.await_metric("holdfast_placement_short_shards", 0)
         for node in 4, 3:
-            first.cli("cluster", "remove", node)
+            first.cli("cluster", "remove", node, "--yes")
         self.await_problem(first, "replicas_missing", "Shards 0 and 1 have fewer than 3 replicas")
-        first.cli("cluster", "remove", 2)
+        first.cli("cluster", "remove", 2, "--yes")
         self.await_problem(first, "last_replica", "Shards 0 and 1 have at most 1 of 3 replicas")
         self.assertEqual(first.metrics()["holdfast_placement_short_shards"], 2)
         self.assertEqual(first.metrics()["holdfast_placement_replicas_min"], 1)

@@ -36,7 +36,7 @@ class Identities(InFolder):
         for allow in ("work", "work:*.mail", "monitor:a", "root", "work:a," * 33, ""):
             status, _ = node.post(admin, "Tokens/CreateToken", name="a", allow=[allow])
             self.assertEqual(status, 400, allow)
-        node.text("token revoke admin", token=admin)
+        node.text("token revoke admin --yes", token=admin)
         self.assertEqual(node.grpc().code("Tokens/CreateToken", name="again"), UNKNOWN)
         self.assertEqual(node.grpc("hf_disk_guess").code(WHOAMI), UNKNOWN)
         node.text(f"token create again --allow admin --data-dir {node.data}")

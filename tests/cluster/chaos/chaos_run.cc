@@ -300,7 +300,7 @@ class Life {
     for (int node = 0; node < cluster_->size(); ++node) {
       if (!cluster_->Retired(node)) continue;
       cluster_->Kill({node});
-      RETURN_IF_ERROR(cluster_->ChangeMember("remove", node, {}, placer->patience()));
+      RETURN_IF_ERROR(cluster_->ChangeMember("remove", node, {"--yes"}, placer->patience()));
     }
     return placer->AwaitSettled().status();
   }

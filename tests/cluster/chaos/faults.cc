@@ -292,7 +292,7 @@ absl::Status ReplaceDisk(Cluster* cluster, Prng* random) {
 absl::Status RemoveAndAdd(Cluster* cluster, Prng* random) {
   const int node = cluster->Some(1, random)[0];
   cluster->Retire(node);
-  RETURN_IF_ERROR(cluster->ChangeMember("remove", node, {}, kChangeWithin));
+  RETURN_IF_ERROR(cluster->ChangeMember("remove", node, {"--yes"}, kChangeWithin));
   RETURN_IF_ERROR(cluster->AwaitForgotten(
       node, cluster->placed() ? cluster->placer()->patience() : kChangeWithin));
   RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random)));

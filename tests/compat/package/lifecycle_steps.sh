@@ -75,7 +75,7 @@ step 'holdfast cluster add 2 127.0.0.1:7401'
 holdfast serve --data-dir /srv/second --node-id 2 --listen 127.0.0.1:7401 --join 127.0.0.1:7400 \
   --listen-beanstalk none --listen-http none 2>/dev/null &
 step 'holdfast health --endpoint 127.0.0.1:7401 --wait 1m'
-step 'for _ in {1..60}; do holdfast cluster remove 1 && break; sleep 1; done'
+step 'for _ in {1..60}; do holdfast cluster remove 1 --yes && break; sleep 1; done'
 step 'await_property ActiveState failed && property ExecMainStatus | grep 78'
 step 'property NRestarts | grep -x 0'
 kill $!

@@ -25,6 +25,11 @@ env: {{- include "holdfast.clientEnv" (list . "admin") | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* A lower replicaCount confirms the removals. Unlike --yes, the variable suits older images too. */}}
+{{- define "holdfast.confirmedShrink" -}}
+- {name: HOLDFAST_ACCEPT, value: resize_removes_region}
+{{- end }}
+
 {{- if and .Values.resize.enabled (not (include "holdfast.offline" .)) }}
 {{- $shrinks := gt (int (include "holdfast.livePods" .)) (int .Values.replicaCount) }}
 {{- $name := include "holdfast.name" . }}
@@ -70,11 +75,14 @@ spec:
     {{- $condition := list "kubernetes" "if-shrinking" $name (printf "--pods=%d" (int .Values.replicaCount)) "--" }}
     {{- include "holdfast.pod" (list . (print $name "-check") "-resize") | nindent 4 }}
       containers: {{- include "holdfast.resizeContainer" (list . $condition) | nindent 8 }}
+            {{- include "holdfast.confirmedShrink" . | nindent 12 }}
       volumes: {{- include "holdfast.clientVolumes" (list . "optional" "admin") | trim | nindent 8 }}
     {{- else }}
     {{- include "holdfast.pod" (list . "-resize") | nindent 4 }}
       containers: {{- include "holdfast.resizeContainer" (list . list) | nindent 8 }}
-            {{- if not $shrinks }}
+            {{- if $shrinks }}
+            {{- include "holdfast.confirmedShrink" . | nindent 12 }}
+            {{- else }}
             # A rollback during a switch-over must not remove the other region either.
             - {name: HOLDFAST_WARNINGS, value: error}
             {{- end }}
