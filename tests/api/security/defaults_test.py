@@ -1,6 +1,7 @@
 """A node is open only on request, and no upgrade stops a node or locks out a client."""
 
 import pathlib
+import socket
 import sys
 import tarfile
 import unittest
@@ -15,8 +16,9 @@ HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).absolute())
 SECRET = "5e" * 32
 ADMIN = {"HOLDFAST_TOKEN": SECRET}
 ANY_CODE = range(256)
-# No machine has this address, so a node that passes the check fails when it listens.
-PUBLIC = "192.0.2.1:7480"
+# The test holds this port on loopback, so a node that passes the check fails when it listens.
+HELD = socket.create_server((ports.HOST, 0))
+PUBLIC = f"0.0.0.0:{HELD.getsockname()[1]}"
 REFUSAL = f"anyone who can reach {PUBLIC} .*--auth required.*--auth optional"
 
 
@@ -75,8 +77,7 @@ class Defaults(unittest.TestCase):
                 node = self.start(**{port: PUBLIC})
                 self.assert_fails(node, REFUSAL)
                 self.assertFalse(node.data.exists())
-        self.assert_fails(self.start(initial_cluster=f"1={PUBLIC},2=192.0.2.2:1", listen=None),
-                          REFUSAL)
+        self.assert_fails(self.start(initial_cluster=f"1={PUBLIC}", listen=None), REFUSAL)
 
     def test_public_port_needs_a_choice_at_every_start(self) -> None:
         node = self.start(shards=1).wait_ready()

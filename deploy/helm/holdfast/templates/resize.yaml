@@ -25,7 +25,7 @@ env: {{- include "holdfast.clientEnv" (list . "admin") | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* A lower replicaCount confirms the removals. Unlike --yes, the variable suits older images too. */}}
+{{/* A lower replicaCount confirms the removals. Older images lack --yes, but ignore this. */}}
 {{- define "holdfast.confirmedShrink" -}}
 - {name: HOLDFAST_ACCEPT, value: resize_removes_region}
 {{- end }}
