@@ -35,10 +35,6 @@ uint64_t HistoryQueries::DoneJobs(QueueId queue) const {
   return parts_->tables.queues.Find(queue)->done_jobs;
 }
 
-uint64_t HistoryQueries::TakenJobs(QueueId queue) const {
-  return parts_->tables.queues.Find(queue)->taken_jobs;
-}
-
 void JobNewsFeed::Listen(bool on) { parts_->notices.Listen(on); }
 std::vector<JobNews> JobNewsFeed::Take() { return parts_->notices.TakeNews(); }
 

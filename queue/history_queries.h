@@ -28,7 +28,6 @@ class HistoryQueries {
   const QueueRecord* FindQueueOfFinished(const Job& job) const;
   // What this replica has counted since its machine was made. REQUIRES: the queue exists.
   uint64_t DoneJobs(QueueId queue) const;
-  uint64_t TakenJobs(QueueId queue) const;         // that workers finished while the queue pushed
   const JobTimes* FindTimes(QueueId queue) const;  // nullptr: it has none
 
  private:

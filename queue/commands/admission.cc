@@ -109,6 +109,17 @@ Outcome RefusedByGuard(WarningCause cause) {
   return outcome;
 }
 
+// `earlier`: the last job with the same key that the command has added.
+bool IsDuplicateInCommand(const JobSpec& spec, const JobSpec& earlier) {
+  if (!earlier.buried) return spec.on_repeat == OnRepeat::kKeep;
+  const bool has_window =
+      earlier.dedup_scope == DedupScope::kWindow || earlier.dedup_scope == DedupScope::kNaming;
+  const bool passes_window = spec.dedup_scope == DedupScope::kNaming &&
+                             spec.on_repeat == OnRepeat::kReplace &&
+                             spec.dedup_window == LogDuration();
+  return has_window && !passes_window;
+}
+
 // Walks through the jobs of a whole enqueue, as EnqueueOne would.
 class WholeTrial {
  public:
@@ -149,14 +160,13 @@ class WholeTrial {
 
   std::optional<Outcome> Try(size_t place) {
     const JobSpec& spec = command_.jobs[place];
-    if (!IsValidSpec(spec) ||
-        (!command_.pending.none() && (spec.buried || spec.past.has_value()))) {
+    if (!IsValidSpec(spec) || spec.past.has_value() || (spec.buried && !command_.pending.none())) {
       return Refused(OutcomeCode::kInvalidArgument);
     }
     std::optional<JobLoad> replaced;
     if (const auto earlier = added_by_key_.find(spec.dedup_key); earlier != added_by_key_.end()) {
-      if (spec.on_repeat == OnRepeat::kKeep) return std::nullopt;
       const JobSpec& other = *earlier->second;
+      if (IsDuplicateInCommand(spec, other)) return std::nullopt;
       if (!other.buried) replaced = JobLoad{other.payload_size_bytes, other.group, true};
     } else if (const KeyOwner owner = OwnerOf(spec); owner.is_replaced) {
       replaced = LoadOfQueuedJob(owner.node->job, machine_->tables);
@@ -165,11 +175,7 @@ class WholeTrial {
     }
     if (const auto cause = GuardOf(spec)) return RefusedByGuard(*cause);
     if (room_.has_value()) room_->Add(place, spec, replaced);
-    const bool takes_key = !spec.buried || spec.dedup_scope == DedupScope::kWindow ||
-                           spec.dedup_scope == DedupScope::kNaming;
-    if (UsesKey(spec) && takes_key && place + 1 < command_.jobs.size()) {
-      added_by_key_[spec.dedup_key] = &spec;
-    }
+    if (UsesKey(spec) && place + 1 < command_.jobs.size()) added_by_key_[spec.dedup_key] = &spec;
     return std::nullopt;
   }
 

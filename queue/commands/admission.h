@@ -12,10 +12,9 @@
 // no queue or batch is created, and no request id remembers it. Its code is the first that applies:
 //
 //   1. that of the first job which is invalid, guarded or in another batch. For a guard, the number
-//      is OfCause
-//   2. kNeverFits, if the jobs that would be added exceed max_jobs, max_bytes or their group's
-//   limit
-//      by themselves. A job that replaces an earlier one of the command takes its place
+//      is OfCause. A job with a JobPast is invalid
+//   2. kNeverFits, if a job has no room, and the new jobs alone exceed max_jobs, max_bytes or their
+//      group's limit. A job that replaces an earlier one of the command takes its place
 //   3. that of the first job without room. For kGroupFull, the number is OfFullGroup
 //
 // Duplicates need no room, including those of an earlier job of the command.

@@ -36,10 +36,10 @@ std::string KeyOfBuried(const QueueState& queue, const Job& job) {
   return held.starts_with(kAliasMark) ? held.substr(kAliasPrefixBytes) : held;
 }
 
-const JobNode* FindRival(const QueueState& queue, const Job& job, const MachineParts& machine,
-                         Needs* needs) {
+const JobNode* FindRival(const QueueState& queue, const Job& job, LogTime now,
+                         const MachineParts& machine, Needs* needs) {
   const std::string key = KeyOfBuried(queue, job);
-  return key.empty() ? nullptr : FindActiveJobOfKey(queue, key, job.id, machine, needs);
+  return key.empty() ? nullptr : FindActiveJobOfKey(queue, key, job.id, now, machine, needs);
 }
 
 void RegainKey(JobId id, MachineParts* machine) {

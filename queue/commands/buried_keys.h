@@ -27,10 +27,11 @@ std::string DisplacedKeyOf(const Job& job, const MachineParts& machine);
 // there is none. REQUIRES: the job is in `queue`.
 std::string KeyOfBuried(const QueueState& queue, const Job& job);
 
-// A *rival* has the key of a buried job, and waits or runs. Kicking that job would double the work.
+// A *rival* has the key of a buried job or is named by it, and waits or runs. It is not cancelled.
+// Kicking the buried job would double the work. The rival may not be up to date.
 // The result is nullptr if there is none, and may be so if this adds missing rows to `needs`.
-const JobNode* FindRival(const QueueState& queue, const Job& job, const MachineParts& machine,
-                         Needs* needs);
+const JobNode* FindRival(const QueueState& queue, const Job& job, LogTime now,
+                         const MachineParts& machine, Needs* needs);
 
 // The spec with which a kicked job asks for that key. It points into `key`.
 inline JobSpec SpecOfDisplacedKey(const std::string& key) {

@@ -147,8 +147,11 @@ OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machin
 // The same for DeleteCommand::accepts_lapsed.
 OutcomeCode CheckLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine);
 // The worker reports after the end of its lease that the job is not done, so a delete with this
-// token must no longer finish it. `node` may be gone afterwards.
-void DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// token must no longer finish it. Returns kLeaseInvalid, or kJobNotFound if `node` is gone.
+OutcomeCode DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// A lapsed lease is about to finish the job. If that is buried, its batch takes the failure back,
+// as after a kick.
+void RetieLapsedJob(QueueState* queue, JobNode* node, MachineParts* machine);
 // Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
 // kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
@@ -162,7 +165,7 @@ bool CancelsReservedJobs(const PurgeQueueCommand& command, const QueueState& que
 JobState KickedState(const KickCommand& command, const QueueState& queue);
 // Asks for the jobs that the kick takes or skips. Returns those that it takes, if `needs` stays
 // empty.
-std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue,
+std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue, LogTime now,
                                  const MachineParts& machine, Needs* needs);
 
 }  // namespace holdfast

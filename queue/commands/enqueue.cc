@@ -10,6 +10,7 @@
 #include "queue/commands/commands.h"
 #include "queue/commands/edit.h"
 #include "queue/commands/key_owners.h"
+#include "queue/commands/restored_keys.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/history.h"
@@ -155,6 +156,21 @@ bool IsQueueFull(OutcomeCode code) {
   return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
 }
 
+// The caps apply even in a whole enqueue, whose admission knows nothing of restore keys.
+ItemOutcome EnqueueRestored(QueueState* queue, const JobSpec& spec, BatchNode* batch,
+                            MachineParts* machine) {
+  ItemOutcome item;
+  item.code = OutcomeCode::kInvalidArgument;
+  if (!IsValidSpec(spec) || spec.restore_key.size() > kDedupKeyBytesMax) return item;
+  const JobSpec marked = SpecOfRestoreKey(spec);
+  const KeyOwner copy = FindKeyOwner(queue, marked, Joins{IsStrict(batch)}, machine);
+  if (copy.id != JobId()) return EnqueueRepeat(queue, marked, copy, batch, machine);
+  if (!AdmitJob(*queue, spec, nullptr, Caps::kAll, &item)) return item;
+  item = EnqueueOne(queue, ClaimRestoredKey(queue, spec, machine), machine, {.batch = batch});
+  if (item.code == OutcomeCode::kOk) TakeRestoreKey(queue, spec, item.job, machine);
+  return item;
+}
+
 // The jobs of a whole enqueue have been admitted together, so none can be refused any more.
 EnqueueTerms TermsOfCommand(BatchNode* batch, const MachineParts& machine) {
   if (machine.rejects.is_whole) return {.batch = batch, .caps = Caps::kNone};
@@ -168,6 +184,10 @@ Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* 
   absl::flat_hash_map<std::string_view, ItemOutcome, StringHash, StringEqual> full_groups;
   const EnqueueTerms terms = TermsOfCommand(batch, *machine);
   for (const JobSpec& spec : command.jobs) {
+    if (!spec.restore_key.empty()) {
+      outcome.items.push_back(EnqueueRestored(queue, spec, batch, machine));
+      continue;
+    }
     // A replace can make room in a group, but no job of a series may overtake a refused one.
     if (!full_groups.empty() && full_groups.contains(spec.group)) {
       outcome.items.push_back(full_groups[spec.group]);

@@ -53,7 +53,7 @@ OutcomeCode CheckLateComplete(const CompleteCommand& command, JobNode* node,
     return CheckLapsedLease(command.held.token, node, machine);
   }
   if (command.mode == CompleteMode::kFail || command.mode == CompleteMode::kBury) {
-    DisownLapsedLease(command.held.token, node, machine);
+    return DisownLapsedLease(command.held.token, node, machine);
   }
   return OutcomeCode::kLeaseInvalid;
 }
@@ -131,7 +131,7 @@ Outcome CompleteHeld(const CompleteCommand& command, QueueState* source, const J
   if (batch != nullptr) ++batches.Change(batch).arriving;
   Outcome outcome = EndHeldLease(command, machine);
   for (const AddressedJob& next : command.follow_ups) {
-    BatchNode* const joins = next.joins_batch ? batch : nullptr;
+    BatchNode* const joins = next.joins_batch && next.queue == queue.name ? batch : nullptr;
     if (passes_key && joins == nullptr && next.queue == queue.name) {
       PassKeyToFollowUp(source, job, content, next.spec, machine);
     }
@@ -157,13 +157,14 @@ Outcome CompleteHeld(const CompleteCommand& command, QueueState* source, const J
 Outcome EndRun(const CompleteCommand& command, OutcomeCode room, QueueState* queue, JobNode* node,
                MachineParts* machine) {
   const std::string_view source = queue->record.name;
-  BatchNode* const batch =
-      IsAwaitedByBatch(node->job) ? machine->tables.FindBatchOf(node->job) : nullptr;
+  const auto awaiting_batch = [&] {
+    return IsAwaitedByBatch(node->job) ? machine->tables.FindBatchOf(node->job) : nullptr;
+  };
   if (command.successor.has_value() && command.successor->job.queue != source) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   for (const AddressedJob& job : command.follow_ups) {
-    if (job.joins_batch && batch != nullptr && job.queue != source) {
+    if (job.joins_batch && job.queue != source && awaiting_batch() != nullptr) {
       return Refused(OutcomeCode::kInvalidArgument);
     }
   }
@@ -184,7 +185,8 @@ Outcome EndRun(const CompleteCommand& command, OutcomeCode room, QueueState* que
   const bool drops_messages = command.mode == CompleteMode::kDelete && command.unread.has_value() &&
                               node->job.flow.unread_messages != 0 &&
                               machine->globals.level() >= kLevelOfSuccessors;
-  Outcome outcome = CompleteHeld(command, queue, node->job, batch, machine);
+  RetieLapsedJob(queue, node, machine);
+  Outcome outcome = CompleteHeld(command, queue, node->job, awaiting_batch(), machine);
   if (successor.has_value()) {
     outcome.items.push_back(StartSuccessor(*successor, command.held.job, queue, machine));
   }

@@ -56,8 +56,9 @@ bool MayOutlastWindow(const JobSpec& spec, const QueueRecord& queue) {
 // True if the job of an entry whose window has ended will do the work of the new one.
 bool WaitsWithSameWork(const KeyEntry& entry, const Job& job, const JobSpec& spec,
                        const QueueRecord& queue, LogTime now) {
-  const bool is_in_time = job.state == JobState::kReady ||
-                          (job.state == JobState::kDelayed && job.due <= now + spec.delay);
+  const bool is_in_time =
+      job.state == JobState::kReady ||
+      (job.state == JobState::kDelayed && job.due <= now + spec.delay + kSameDueSlack);
   return entry.note.outlasts_window != 0 && job.reserves == 0 && is_in_time &&
          job.id >= queue.keys_from && MayOutlastWindow(spec, queue) &&
          entry.note.content == KeyNote::ContentBitsOf(ContentOf(spec));
@@ -293,17 +294,16 @@ JobNode* FindJobOfKey(const QueueState& queue, std::string_view key, LogTime now
 }
 
 JobNode* FindActiveJobOfKey(const QueueState& queue, std::string_view key, JobId except,
-                            const MachineParts& machine, Needs* needs) {
-  JobNode* found = nullptr;
+                            LogTime now, const MachineParts& machine, Needs* needs) {
+  JobNode* newest = nullptr;
   for (size_t number = 0; number <= kAliasesMax; ++number) {
     const std::string name = number == 0 ? std::string(key) : AliasOfKey(key, number - 1);
-    JobNode* const node = FindJobOfEntry(queue, name, machine.now(), machine, needs);
-    if (found == nullptr && node != nullptr && node->job.id != except &&
-        node->job.state != JobState::kBuried && !node->job.is_cancelled) {
-      found = node;
-    }
+    JobNode* const node = FindJobOfEntry(queue, name, now, machine, needs);
+    const bool is_active = node != nullptr && node->job.id != except &&
+                           node->job.state != JobState::kBuried && !node->job.is_cancelled;
+    if (is_active && (newest == nullptr || node->job.id > newest->job.id)) newest = node;
   }
-  return found;
+  return newest;
 }
 
 KeyForecast ForecastKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine) {

@@ -58,10 +58,10 @@ JobNode* FindEndedKeyHolder(std::string_view queue, const JobSpec& spec,
 // True if the job would take its key from a root whose cleanup has not been added.
 bool OvertakesCleanup(std::string_view queue, const JobSpec& spec, const MachineParts& machine);
 
-// A job other than `except` that has the key or is named by it, and that is neither buried nor
-// cancelled. The result and `needs` are as for the next function.
+// The newest job other than `except` that has the key or is named by it, and that is neither buried
+// nor cancelled. The result and `needs` are as for the next function.
 JobNode* FindActiveJobOfKey(const QueueState& queue, std::string_view key, JobId except,
-                            const MachineParts& machine, Needs* needs);
+                            LogTime now, const MachineParts& machine, Needs* needs);
 
 // The job in the queue that has the key, or else the newest that it still names. nullptr if there
 // is none, or if this adds missing rows to `needs`. The job may not be up to date.

@@ -56,7 +56,7 @@ const JobNode* RivalOfKicked(const KickJobsCommand& command, const Job& job,
   if (!command.skips_doubles || job.state != JobState::kBuried) return nullptr;
   Needs missing;
   const JobNode* const rival =
-      FindRival(*machine.tables.queues.FindOwner(job), job, machine, &missing);
+      FindRival(*machine.tables.queues.FindOwner(job), job, machine.now(), machine, &missing);
   CHECK(missing.empty());
   return rival;
 }
@@ -69,7 +69,7 @@ struct KickPlan {
 
 // Adds the rows that it lacks for the jobs' keys to `needs`.
 KickPlan PlanKick(const KickCommand& command, const QueueState& queue, const PagedSet& set,
-                  const MachineParts& machine, Needs* needs) {
+                  LogTime now, const MachineParts& machine, Needs* needs) {
   bool takes_sleepers = command.takes_sleepers || machine.globals.level() < kLevelOfWaits;
   if (MutantIs(Mutant::kKickTakesSleepers)) takes_sleepers = true;
   const uint32_t bound = std::min(command.bound, kKickMax);
@@ -79,7 +79,7 @@ KickPlan PlanKick(const KickCommand& command, const QueueState& queue, const Pag
   std::set<std::string> kicked_keys;
   const auto is_double = [&](const Job& job) {
     std::string key = KeyOfBuried(queue, job);
-    return !key.empty() && (FindRival(queue, job, machine, needs) != nullptr ||
+    return !key.empty() && (FindRival(queue, job, now, machine, needs) != nullptr ||
                             !kicked_keys.insert(std::move(key)).second);
   };
   KickPlan plan;
@@ -124,12 +124,12 @@ JobState KickedState(const KickCommand& command, const QueueState& queue) {
   return buried ? JobState::kBuried : JobState::kDelayed;
 }
 
-std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue,
+std::vector<JobNode*> NeedKicked(const KickCommand& command, const QueueState& queue, LogTime now,
                                  const MachineParts& machine, Needs* needs) {
   const auto kind = static_cast<SetKind>(KickedState(command, queue));
   const PagedSet* const set = queue.FindSet(kind);
   if (set == nullptr) return {};
-  KickPlan plan = PlanKick(command, queue, *set, machine, needs);
+  KickPlan plan = PlanKick(command, queue, *set, now, machine, needs);
   if (plan.is_complete) return std::move(plan.jobs);
   // More sleepers may follow. Doubling their number keeps the reads few.
   const uint32_t sleepers = std::min(2 * plan.sleepers, kSkippedSleepersMax);
@@ -144,7 +144,7 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   const PagedSet& set = queue->Set(KickedState(command, *queue));
   machine->tables.PrefetchFirst(set, std::min<uint64_t>({command.bound, kKickMax, set.total()}));
   Needs missing;
-  const KickPlan plan = PlanKick(command, *queue, set, *machine, &missing);
+  const KickPlan plan = PlanKick(command, *queue, set, machine->now(), *machine, &missing);
   CHECK(plan.is_complete && missing.empty());
   std::vector<JobId> keyed;
   for (JobNode* const node : plan.jobs) {

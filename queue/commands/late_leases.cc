@@ -43,17 +43,24 @@ OutcomeCode CheckLapsedLease(LeaseToken token, JobNode* node, MachineParts* mach
   return may_finish ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
 }
 
-void DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine) {
-  if (machine->globals.level() < kLevelOfLapsedLeases || MutantIs(Mutant::kFailedLeaseLapses) ||
-      machine->lifecycle.BringUpToDate(node) == nullptr) {
-    return;
-  }
+OutcomeCode DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* machine) {
+  if (machine->globals.level() < kLevelOfLapsedLeases) return OutcomeCode::kLeaseInvalid;
+  if (machine->lifecycle.BringUpToDate(node) == nullptr) return OutcomeCode::kJobNotFound;
   // A later hand-out may yet prove undelivered, and then the token is the latest again.
   Job& job = node->job;
   const uint64_t later = job.undelivered + (job.state == JobState::kReserved ? 1 : 0);
-  if (!job.has_lapsed || job.token.value() - later != token.value()) return;
-  machine->lifecycle.ChangeInPlace(machine->tables.queues.FindOwner(job), node,
-                                   [&job] { job.has_lapsed = false; });
+  if (job.has_lapsed && job.token.value() - later == token.value() &&
+      !MutantIs(Mutant::kFailedLeaseLapses)) {
+    machine->lifecycle.ChangeInPlace(machine->tables.queues.FindOwner(job), node,
+                                     [&job] { job.has_lapsed = false; });
+  }
+  return OutcomeCode::kLeaseInvalid;
+}
+
+void RetieLapsedJob(QueueState* queue, JobNode* node, MachineParts* machine) {
+  if (node->job.state != JobState::kBuried || !IsInBatch(node->job)) return;
+  machine->lifecycle.ChangeInPlace(
+      queue, node, [&] { RetieUnburied(&node->job, &machine->tables, machine->now()); });
 }
 
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,
@@ -65,6 +72,7 @@ OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,
   const bool has_counted = job.failures > 0 && uint64_t{job.failures} + job.losses >= job.attempts;
   if (has_counted && !MutantIs(Mutant::kLateTouchKeepsFailure)) --job.failures;
   job.state = JobState::kReserved;
+  job.has_lapsed = false;
   job.current_lease = lease == LogDuration() ? job.lease : lease;
   job.due = machine->now() + job.current_lease;
   machine->lifecycle.Link(queue, node);

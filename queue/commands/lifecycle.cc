@@ -178,7 +178,7 @@ void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
   const bool has_lapsed = job.has_lapsed;
   SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &job);
   job.has_lapsed = has_lapsed;
-  if (job.attempts > 0 && globals_->level() >= kLevelOfLateLeases &&
+  if ((job.attempts > 0 || has_lapsed) && globals_->level() >= kLevelOfLateLeases &&
       !MutantIs(Mutant::kUndeliveredVoidsToken)) {
     job.undelivered = static_cast<uint8_t>(undelivered);
   }

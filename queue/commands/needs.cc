@@ -17,6 +17,7 @@
 #include "queue/commands/letter_order.h"
 #include "queue/commands/pending_jobs.h"
 #include "queue/commands/reserve.h"
+#include "queue/commands/restored_keys.h"
 #include "queue/commands/retiming_pass.h"
 #include "queue/commands/set_aside.h"
 #include "queue/commands/turn_plan.h"
@@ -132,6 +133,7 @@ void NeedFor(const EnqueueCommand& command, LogTime now, const MachineParts& mac
                                                   IsOrBecomesStrict(command, machine))};
   for (const JobSpec& spec : command.jobs) {
     NeedKey(*queue, spec, joins, now, machine, needs);
+    if (!spec.restore_key.empty()) NeedRestoredKeys(*queue, spec, now, machine, needs);
     NeedGroup(*queue, spec.group, machine, needs);
   }
 }
@@ -269,7 +271,7 @@ void NeedDisplacedKey(JobId id, LogTime now, const MachineParts& machine, Needs*
 void NeedFor(const KickCommand& command, LogTime now, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
   if (queue == nullptr) return;
-  const std::vector<JobNode*> kicked = NeedKicked(command, *queue, machine, needs);
+  const std::vector<JobNode*> kicked = NeedKicked(command, *queue, now, machine, needs);
   if (queue->dedup == nullptr || !needs->empty()) return;
   for (const JobNode* const node : kicked) NeedDisplacedKey(node->job.id, now, machine, needs);
 }
@@ -283,7 +285,7 @@ void NeedFor(const KickJobsCommand& command, LogTime now, const MachineParts& ma
     const JobNode* const node = command.skips_doubles ? machine.tables.jobs.Find(id) : nullptr;
     if (node == nullptr || IsHidden(node->job)) continue;
     if (const QueueState* const queue = machine.tables.queues.FindOwner(node->job)) {
-      FindRival(*queue, node->job, machine, needs);
+      FindRival(*queue, node->job, now, machine, needs);
     }
   }
 }

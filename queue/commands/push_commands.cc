@@ -205,6 +205,7 @@ Outcome Execute(const ConfigureQueueCommand& command, MachineParts* machine) {
     queues.SetPush(queue, command.push->empty()
                               ? nullptr
                               : MakePushRow(machine->globals.DrawVersion(), *command.push));
+    queues.Wake(queue);  // workers get its jobs again once it has no subscribers
   }
   BeginRetiming(command, before, queue, machine);
   outcome.number = OutcomeNumber::OfVersion(PushVersionOf(queue));

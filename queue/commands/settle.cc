@@ -43,10 +43,9 @@ struct LeaseTest {
 // For a lease of `node` that FindLease has found invalid. The job may be gone unless this is kOk.
 OutcomeCode CheckEndedLease(const LeaseRef& lease, LeaseTest test, JobNode* node,
                             MachineParts* machine) {
-  if (test.lapsed == IfLapsed::kDisown) {
-    DisownLapsedLease(lease.token, node, machine);
-    node = machine->FindNamedJob(lease.job);
-    if (node == nullptr) return OutcomeCode::kJobNotFound;
+  if (test.lapsed == IfLapsed::kDisown &&
+      DisownLapsedLease(lease.token, node, machine) == OutcomeCode::kJobNotFound) {
+    return OutcomeCode::kJobNotFound;
   }
   if (test.rule == LeaseRule::kLatest) return CheckLateLease(lease.token, node, machine);
   if (test.rule == LeaseRule::kIssued) return CheckIssuedToken(lease.token, node, machine);
@@ -182,8 +181,8 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
       machine->notices.NoteSettled(job);
       machine->tables.queues.TimesOf(queue).run.Add(machine->now() - StartOfLease(job));
     }
+    if (command.rule == LeaseRule::kValid) RetieLapsedJob(queue, node, machine);
     ++queue->done_jobs;
-    if (queue->record.push != nullptr) ++queue->taken_jobs;
     if (!command.results.empty()) exit.result = command.results[place];
     lifecycle.Finish(queue, node, exit);
   };
@@ -248,6 +247,7 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
       machine->notices.NoteSettled(job);
       job.token = LeaseToken(job.token.value() + 1);
       job.undelivered = 0;
+      job.has_lapsed = false;
       ++job.reserves;
     }
     if (command.progress.has_value() && queue->record.push == nullptr) {

@@ -186,8 +186,9 @@ void WarnOfKick(const KickCommand& command, const MachineParts& machine, FoundWa
 
 void WarnOfCancel(const DeleteJobCommand& command, const MachineParts& machine,
                   FoundWarnings* found) {
-  if (command.reserved != ReservedJobs::kCancel || machine.globals.level() >= kLevelOfGuards)
+  if (command.reserved != ReservedJobs::kCancel || machine.globals.level() >= kLevelOfGuards) {
     return;
+  }
   for (const JobId id : command.jobs) {
     const JobNode* const node = machine.FindNamedJob(id);
     if (node == nullptr || !HasGroup(node->job)) continue;

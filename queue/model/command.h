@@ -147,7 +147,8 @@ struct DeleteCommand {
   std::string_view worker = {};          // at most kWorkerNameBytesMax
   LeaseRule rule = LeaseRule::kValid;
   // Also accepts a lease that IsLapsedLease. A release, a bury or a Complete that fails or buries
-  // takes that right away, even if it is refused. Ignored unless the rule is kValid.
+  // takes that right away, even if it is refused. A buried job counts in its batch as if it had
+  // been kicked first. Ignored unless the rule is kValid.
   bool accepts_lapsed = false;
 };
 
@@ -252,7 +253,7 @@ struct KickJobsCommand {
   std::vector<std::string_view> steps = {};
   LeaseToken token = {};
   // A buried job that has a rival (buried_keys.h) stays. Its item has kWarningRejected, and the
-  // rival as its job.
+  // newest rival as its job.
   bool skips_doubles = false;
 };
 

@@ -59,7 +59,8 @@ struct Rejections {
   // REQUIRES: there are causes, and the command names its jobs by id.
   bool is_dry_run = false;
 
-  // The rest is only for an enqueue, from kLevelOfGuards on (queue/commands/admission.h).
+  // The rest is only for an enqueue outside a series, from kLevelOfGuards on
+  // (queue/commands/admission.h).
   bool is_guarded = false;  // the guards apply, and a reused request id fails
   bool is_whole = false;    // it adds all its jobs or none
   uint32_t accepted = 0;    // the causes of guards that do not apply. REQUIRES: is_guarded

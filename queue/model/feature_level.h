@@ -192,6 +192,13 @@ inline constexpr FeatureLevel kLevelOfKeptOrder(10);
 inline constexpr FeatureLevel kLevelOfLapsedLeases(10);
 // New batches are strict (batch_record.h).
 inline constexpr FeatureLevel kLevelOfStrictBatches(10);
+// A node is open only on request (server/config/safeguards.h).
+inline constexpr FeatureLevel kLevelOfClosedNodes(10);
+// A restored job has a restore key beside its dedup key (queue/commands/restored_keys.h).
+inline constexpr FeatureLevel kLevelOfRestoreKeys(10);
+// The leader gives a topic's jobs to no worker (server/engine/shard/topics.h). An older follower
+// would keep asking for them.
+inline constexpr FeatureLevel kLevelOfClosedTopics(10);
 // A command can have a switch (server/engine/codec/command_switch.h).
 inline constexpr FeatureLevel kLevelOfSwitches(10);
 

@@ -61,6 +61,8 @@ struct JobSpec {
   // after `created` at the latest. Its `delay` then counts from `created`. Ignored without a dedup
   // key and kReplace, and if the job begins buried.
   LogDuration max_delay = {};
+  // Only in an enqueue (queue/commands/restored_keys.h). At most kDedupKeyBytesMax. Empty: none.
+  std::string_view restore_key = {};
   // Not logged: the codec derives it from the payload (ContentDigest). Use ContentOf.
   uint64_t content_digest = 0;
   // Generated from queue/model/job_fields.toml (members). Do not edit.

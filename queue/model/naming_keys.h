@@ -14,11 +14,12 @@
 //     handed out (Job::reserves is 0). Otherwise its window stays, with `was_cancelled`. So does
 //     that of a cancelled job whose lease continues. Every other end keeps the window as it is.
 //   - After the default window, a ready or delayed job that has never been handed out still stops a
-//     job with the same ContentOf that is not due earlier. Both jobs need OnRepeat::kKeep, and
-//     neither may be a tick, begin buried or have a window of its own. The queue must have had the
-//     default window at both enqueues, and must not have forgotten the key.
+//     job with the same ContentOf that is due at most kSameDueSlack earlier. Both jobs need
+//     OnRepeat::kKeep, and neither may be a tick or an edit, begin buried or have its own window.
+//     The queue must have had the default window at both enqueues, and must not have forgotten the
+//     key. The content of a pending job is its payload_digest.
 //   - A job that is done passes the key to its follow-up in the same queue, unless that joins its
-//     batch, or has the same content and no delay.
+//     batch, has DedupScope::kWindow, or has the same content and no delay.
 //
 // Bounds: kAliasesMax aliases for each key. For one more, the oldest job loses its name.
 // Pure.
@@ -30,7 +31,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/types.h"
+
 namespace holdfast {
+
+// A delay counts from the log time of its command. So two jobs for the same moment differ by the
+// latencies of their enqueues.
+inline constexpr LogDuration kSameDueSlack = LogDuration::Seconds(5);
 
 inline constexpr size_t kAliasesMax = 7;
 // No user's key has this byte, because it is not UTF-8.

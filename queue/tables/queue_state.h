@@ -32,7 +32,6 @@ struct QueueState {
   QueueState* history = nullptr;        // history.h
   JobTimes* times = nullptr;            // in Queues; nullptr until the first is counted
   uint64_t done_jobs = 0;               // like `times`, no part of the state
-  uint64_t taken_jobs = 0;              // of those: the ones that workers finished while it pushed
   uint64_t record_hash = 0;             // of the record as last drained; 0: not yet
   uint32_t hot_jobs = 0;                // live jobs and groups in memory
   uint32_t ring_place = kNotInRing;     // in HotQueues

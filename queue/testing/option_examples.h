@@ -29,6 +29,10 @@ template <class Enum>
 requires std::is_enum_v<Enum> Enum ExampleIn(const OptionRange<Enum>& range, Enum unlike) {
   return static_cast<Enum>((static_cast<size_t>(unlike) + 1) % range.size());
 }
+// CancelMode::kNow needs a higher level than its option.
+inline CancelMode ExampleIn(const OptionRange<CancelMode>& /*range*/, CancelMode /*unlike*/) {
+  return CancelMode::kWait;
+}
 inline std::string ExampleIn(const OptionRange<std::string>& range, const std::string& /*unlike*/) {
   return std::string("example").substr(0, range.bytes_max);
 }
