@@ -11,6 +11,7 @@
 #include "base/status_macros.h"
 #include "base/url.h"
 #include "base/utf8.h"
+#include "base/warnings/warning_table.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/terminal.h"
 #include "cli/flags/values.h"
@@ -48,6 +49,11 @@ std::string RemovedSubscriberLabels(const push::v1::PushSettings& before,
     absl::StrAppend(&labels, labels.empty() ? "" : ", ", ShownUrl(old.name(), UrlForm::kLabel));
   }
   return labels;
+}
+
+bool HasOtherHeaders(push::v1::Subscriber subscriber, const std::vector<PushHeaderFlag>& named) {
+  for (const PushHeaderFlag& header : named) SetSubscriberHeader({header.first, ""}, &subscriber);
+  return !subscriber.headers().empty();
 }
 
 // Names the command that gives the unmatched jobs of a former work queue back to its workers.
@@ -119,7 +125,7 @@ void PushFlags::AddTo(CLI::App* command) {
                 "The status 202 means that the receiver acknowledges the job later");
   AddDuration(command, "--push-ack-time", &ack_time_,
               "How long the receiver has for that; default and 0: the job's lease");
-  AddDuration(command, "--push-timeout", &timeout_, "How long one request may take; default 10s");
+  AddDuration(command, "--push-timeout", &timeout_, "How long one request may take; default 30s");
   command
       ->add_option("--push-concurrency", concurrency_,
                    "The most requests in flight to one subscriber; default 32")
@@ -302,7 +308,9 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
         continue;
       }
       for (const push::v1::Subscriber& old : current.settings().subscribers()) {
-        if (old.name() == subscriber.name()) *subscriber.mutable_match() = old.match();
+        if (old.name() != subscriber.name()) continue;
+        *subscriber.mutable_match() = old.match();
+        drops_headers_ |= HasOtherHeaders(old, headers_);
       }
     }
   }
@@ -318,11 +326,31 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
   return absl::InvalidArgumentError("--push-header needs a subscriber with a URL");
 }
 
-bool PushFlags::ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) const {
-  if (targets_.empty() || yes_ || !WasTypedAtTerminal()) return true;
-  const std::string removed = RemovedSubscriberLabels(current, request_.settings());
-  return removed.empty() || AskToConfirm(context, absl::StrCat("unsubscribe ", removed, " from ",
-                                                               Printable(request_.queue())));
+// The server guards removals. This accepts that guard for those that the user has asked for, and
+// only for the version that has been read.
+bool PushFlags::ConfirmRemovals(CliContext* context, const push::v1::GetPushResponse& current) {
+  if (turns_off_) {
+    const std::string all = RemovedSubscriberLabels(current.settings(), {});
+    return all.empty() || yes_ || !WasTypedAtTerminal() || AskToUnsubscribe(context, all);
+  }
+  if (targets_.empty() && headers_.empty()) return true;
+  const std::string removed = RemovedSubscriberLabels(current.settings(), request_.settings());
+  if (removed.empty()) {
+    const auto is_removal = [](const PushHeaderFlag& header) { return header.second.empty(); };
+    if (std::ranges::none_of(headers_, is_removal)) return true;
+  } else if (!yes_) {
+    if (!WasTypedAtTerminal()) return true;
+    if (!AskToUnsubscribe(context, removed)) return false;
+  }
+  if (drops_headers_ || !current.has_settings()) return true;
+  request_.set_expected_version(current.version());
+  context->Accept(kWarnSubscriberRemoved);
+  return true;
+}
+
+bool PushFlags::AskToUnsubscribe(CliContext* context, const std::string& labels) const {
+  return AskToConfirm(context,
+                      absl::StrCat("unsubscribe ", labels, " from ", Printable(request_.queue())));
 }
 
 bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
@@ -350,7 +378,7 @@ bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
       mistake = MergeSubscribers(current);
       mistake.Update(CheckSecretFlags(current.settings()));
     }
-    if (mistake.ok()) return ConfirmRemovals(context, current.settings());
+    if (mistake.ok()) return ConfirmRemovals(context, current);
   }
   if (!mistake.ok()) context->Misuse(mistake);
   return mistake.ok();

@@ -53,7 +53,8 @@ class PushFlags {
   absl::Status ReadSecretFlags();
   absl::Status CheckSecretFlags(const push::v1::PushSettings& current) const;
   absl::Status MergeSubscribers(const push::v1::GetPushResponse& current);
-  bool ConfirmRemovals(CliContext* context, const push::v1::PushSettings& current) const;
+  bool ConfirmRemovals(CliContext* context, const push::v1::GetPushResponse& current);
+  bool AskToUnsubscribe(CliContext* context, const std::string& labels) const;
 
   std::vector<std::string> targets_;
   std::vector<std::string> header_flags_;
@@ -74,6 +75,7 @@ class PushFlags {
   bool yes_ = false;
   bool turns_off_ = false;
   bool turns_on_ = false;
+  bool drops_headers_ = false;  // a new URL loses some that no flag names
   std::vector<std::pair<std::string, std::string>> headers_;
   push::v1::UpdatePushRequest request_;
   std::set<std::string> known_secrets_;             // those that the subscribers had before

@@ -125,6 +125,24 @@ bool ReadPushCodecVersion(ByteReader* in) {
   return in->Fixed8(&version) && version == kPushCodecVersion;
 }
 
+size_t PushPrefixBytesOf(std::string_view bytes) {
+  const bool has_prefix =
+      bytes.starts_with(kPushOptionsPrefix) || bytes.starts_with(kPushLevel8Prefix);
+  return has_prefix ? kPushOptionsPrefix.size() : 0;
+}
+
+// The fields before the subscribers.
+bool ReadPushHead(ByteReader* in, PushSettings* settings) {
+  uint8_t ack_later = 0;
+  if (!ReadPushCodecVersion(in) ||
+      !field_codec::ReadEnum(in, PushMode::kUnicast, &settings->mode) ||
+      !field_codec::ReadFlags(in, 1, &ack_later)) {
+    return false;
+  }
+  settings->ack_later = ack_later != 0;
+  return field_codec::ReadEach(in, &settings->ack_time, &settings->timeout, &settings->concurrency);
+}
+
 bool HasSubscriberCreators(const PushSettings& settings) {
   return std::ranges::any_of(settings.subscribers,
                              [](const PushSubscriber& each) { return !each.creator.empty(); });
@@ -210,15 +228,10 @@ std::string EncodePushSettings(const PushSettings& settings) {
 }
 
 absl::StatusOr<PushSettings> DecodePushSettings(std::string_view bytes) {
-  const bool has_options =
-      bytes.starts_with(kPushOptionsPrefix) || bytes.starts_with(kPushLevel8Prefix);
-  ByteReader in(bytes.substr(has_options ? kPushOptionsPrefix.size() : 0));
+  const bool has_options = PushPrefixBytesOf(bytes) > 0;
+  ByteReader in(bytes.substr(PushPrefixBytesOf(bytes)));
   PushSettings settings;
-  uint8_t ack_later = 0;
-  if (!ReadPushCodecVersion(&in) ||
-      !field_codec::ReadEnum(&in, PushMode::kUnicast, &settings.mode) ||
-      !field_codec::ReadFlags(&in, 1, &ack_later) ||
-      !field_codec::ReadEach(&in, &settings.ack_time, &settings.timeout, &settings.concurrency) ||
+  if (!ReadPushHead(&in, &settings) ||
       !ReadPushParts(&in, kSubscribersMax, &settings.subscribers) ||
       !ReadPushParts(&in, kPushSecretsMax, &settings.secrets) ||
       !ReadPushText(&in, &settings.iron_project) || !ReadPushText(&in, &settings.iron_queue) ||
@@ -227,8 +240,14 @@ absl::StatusOr<PushSettings> DecodePushSettings(std::string_view bytes) {
       !bytes.starts_with(PrefixOfPushSettings(settings))) {
     return absl::DataLossError("the push settings are malformed");
   }
-  settings.ack_later = ack_later != 0;
   return settings;
+}
+
+bool HasPushSubscribers(std::string_view bytes) {
+  ByteReader in(bytes.substr(PushPrefixBytesOf(bytes)));
+  PushSettings head;
+  uint64_t count = 0;
+  return !ReadPushHead(&in, &head) || !field_codec::Read(&in, &count) || count > 0;
 }
 
 std::string EncodePushStatuses(const PushStatuses& statuses) {

@@ -84,7 +84,7 @@ struct PushSettings {
   PushMode mode = PushMode::kMulticast;
   bool ack_later = false;     // a 202 means that the receiver acknowledges later
   LogDuration ack_time = {};  // how long it has for that; 0: the job's lease length
-  LogDuration timeout = LogDuration::Seconds(10);  // of one request
+  LogDuration timeout = LogDuration::Seconds(30);  // of one request
   uint32_t concurrency = 32;                       // requests in flight to one subscriber
   std::vector<PushSecret> secrets = {};            // the newest first
   // With a project, requests have IronMQ's headers, and retry delays are not spread.
@@ -107,7 +107,7 @@ enum class SubscriberState : uint8_t {
   kAccepted = 1,  // it answered 202, and has not acknowledged yet
   kDone = 2,
   kFailed = 3,   // its attempts are exhausted, or a retry cannot help
-  kSkipped = 4,  // the job does not match its filter. Needs kLevelOfPushFilters
+  kSkipped = 4,  // see push_filter.h. Needs kLevelOfPushFilters
 };
 
 struct SubscriberStatus {
@@ -138,6 +138,8 @@ std::string EncodePushSettings(const PushSettings& settings);
 std::string EncodePushStatuses(const PushStatuses& statuses);
 // DataLoss if the bytes are malformed.
 absl::StatusOr<PushSettings> DecodePushSettings(std::string_view bytes);
+// Reads only the start of encoded settings. True if that is malformed.
+bool HasPushSubscribers(std::string_view bytes);
 // Empty bytes give no statuses.
 absl::StatusOr<PushStatuses> DecodePushStatuses(std::string_view bytes);
 

@@ -3,6 +3,7 @@
 #include "queue/group_queries.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/hand_out_limits.h"
+#include "server/engine/shard/topics.h"
 
 namespace holdfast {
 namespace {
@@ -27,16 +28,21 @@ uint64_t LeaseRoom(const Machine& machine, std::string_view queue) {
   return HandOutRoom(*record, machine.now());
 }
 
-uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at) {
+uint64_t PushableJobs(const Machine& machine, std::string_view queue, LogTime at) {
   const QueueRecord* const record = machine.FindQueue(queue);
   if (record == nullptr) return 0;
   return std::min<uint64_t>(OfferedJobs(*record),
                             HandOutRoom(*record, std::max(at, machine.now())));
 }
 
+uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at) {
+  return IsClosedTopic(machine, queue) ? 0 : PushableJobs(machine, queue, at);
+}
+
 uint64_t SetAsideJobs(const Machine& machine, std::string_view queue, LogTime at) {
   const QueueRecord* const record = machine.FindQueue(queue);
-  if (record == nullptr || record->flow->set_aside == 0) return 0;
+  if (record == nullptr || record->flow->set_aside == 0 || IsClosedTopic(machine, *record))
+    return 0;
   return std::min<uint64_t>(record->flow->set_aside,
                             HandOutRoom(*record, std::max(at, machine.now())));
 }
@@ -49,7 +55,7 @@ Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, u
                LogTime now) {
   Offer offer;
   for (const std::string& name : queues) {
-    if (!MayFindJob(machine, name)) continue;
+    if (PushableJobs(machine, name) == 0) continue;
     const GroupQueries::NextJobs next = NextJobsOf(machine, *machine.FindQueue(name), max, now);
     for (const Job& job : next.jobs) {
       offer.heads.push_back({job.priority, job.created, job.id, job.payload_size_bytes});

@@ -32,8 +32,8 @@ struct Offer {
 };
 using OfferDone = absl::AnyInvocable<void(absl::StatusOr<Offer>) &&>;
 
-// At most `max` heads. Jobs that are not in memory count as one head that comes first.
-// `now` counts for rate tokens: the machine's time stands still in an idle shard.
+// At most `max` heads, also of topics. Jobs that are not in memory count as one head that comes
+// first. `now` counts for rate tokens: the machine's time stands still in an idle shard.
 Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max,
                LogTime now);
 
@@ -41,11 +41,13 @@ Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, u
 // belongs here, or waiting reserves are woken for nothing.
 uint64_t LeaseRoom(const Machine& machine, std::string_view queue);
 // How many jobs of the queue could be handed out now, or `at` a later time.
+uint64_t PushableJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
+// The same for a worker, which gets none from a topic (topics.h).
 uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
 // The same for the further jobs that only a reserve with knows_waits could get.
 uint64_t SetAsideJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
 
-// False: a reserve of this queue would find nothing ready.
+// False: a worker's reserve of this queue would find nothing ready.
 bool MayFindJob(const Machine& machine, std::string_view queue);
 // The same for a whole reserve, as a request or a command.
 template <class Reserve>

@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/shard/offer.h"
+#include "server/engine/shard/topics.h"
 
 namespace holdfast {
 namespace {
@@ -80,8 +82,9 @@ void Proposer::AddReserve(WaiterPtr waiter) {
   const ReserveRequest& request = waiter->request;
   // A reserve may wait through an upgrade. Shard::Reserve has cleared a turn that the level lacks.
   const FeatureLevel level = std::max(level_, kLevelOfQueueTurns);
-  commands_.push_back(
-      EncodeCommand({.request = request.request, .body = ReserveCommandOf(request, level)}));
+  ReserveCommand reserve = ReserveCommandOf(request, level);
+  if (machine_ != nullptr && !request.for_push) LeaveOutTopics(*machine_, &reserve);
+  commands_.push_back(EncodeCommand({.request = request.request, .body = std::move(reserve)}));
   if (!LogsRequestSlots()) DropRequestSlot(&commands_.back());
   bytes_ += EntryCost(commands_.back().size());
   slots_.push_back({.done = nullptr, .permit = {}, .waiter = std::move(waiter)});
@@ -96,9 +99,11 @@ bool Proposer::IsFull(size_t next_bytes) const {
 // waits for an offer is woken when the entry is applied.
 void Proposer::AddParked(const std::string& queue, uint32_t jobs) {
   if (parked_->CountFor(queue) == 0) return;
-  const uint64_t leases = lease_room_ ? std::min<uint64_t>(jobs, lease_room_(queue)) : jobs;
+  const uint64_t leases =
+      machine_ != nullptr ? std::min<uint64_t>(jobs, LeaseRoom(*machine_, queue)) : jobs;
+  const bool is_topic = machine_ != nullptr && IsClosedTopic(*machine_, queue);
   for (uint32_t served = 0; served < leases && !IsFull(kReserveBytes);) {
-    WaiterPtr waiter = parked_->TakeForGrant(queue);
+    WaiterPtr waiter = is_topic ? parked_->TakeForPush(queue) : parked_->TakeForGrant(queue);
     if (waiter == nullptr) return;
     served += std::max(1u, waiter->request.max);
     AddReserve(std::move(waiter));

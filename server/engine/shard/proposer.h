@@ -21,7 +21,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +29,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/types.h"
+#include "queue/machine.h"
 #include "queue/model/command.h"
 #include "queue/model/feature_level.h"
 #include "replication/replicated_log.h"
@@ -87,15 +87,9 @@ class Proposer {
     std::string split_command = {};  // the whole command, if this is its last part
   };
 
-  // How many more leases a queue's limits allow now.
-  using LeaseRoomFn = std::function<uint64_t(const std::string& queue)>;
-
-  // `lease_room` may be empty: there are no limits.
-  Proposer(const Options& options, WaiterTable* parked, LeaseRoomFn lease_room = nullptr)
-      : options_(options),
-        parked_(parked),
-        lease_room_(std::move(lease_room)),
-        bulk_(options.bulk_bytes) {}
+  // `machine` may be nullptr: queues have no limits, and none is a topic.
+  Proposer(const Options& options, WaiterTable* parked, const Machine* machine = nullptr)
+      : options_(options), parked_(parked), machine_(machine), bulk_(options.bulk_bytes) {}
 
   void Submit(Submission&& submission);
   // Nobody waits for it; it goes before what is pending.
@@ -174,7 +168,7 @@ class Proposer {
 
   const Options options_;
   WaiterTable* const parked_;
-  const LeaseRoomFn lease_room_;
+  const Machine* const machine_;
   std::deque<std::string> internal_;
   std::deque<Submission> pending_;
   std::deque<WaiterPtr> trying_;

@@ -20,6 +20,7 @@
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/outbox_room.h"
 #include "server/engine/shard/overlay/restore_machine.h"
+#include "server/engine/shard/topics.h"
 #include "server/engine/warning_log.h"
 
 namespace holdfast {
@@ -31,6 +32,7 @@ constexpr int64_t kRefusedRetryMicros = 100'000;
 // A repeated request must find in the log what the first one was given. The log also decides about
 // a revision that differs, because this replica may be behind.
 bool MayGrant(const Machine& machine, const ReserveRequest& request) {
+  if (request.for_push) return PushableJobs(machine, request.queues.front()) > 0;
   return request.request.has_session() || machine.Remembers(request.request) ||
          MayFindJobFor(machine, request) || HasStaleRevision(machine, request);
 }
@@ -69,8 +71,7 @@ Shard::Shard(const Options& options, Parts parts)
           [this](Applier::Applied&& entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
-      proposer_(options.proposer, waiting_.table(),
-                [this](const std::string& queue) { return LeaseRoom(*machine_, queue); }),
+      proposer_(options.proposer, waiting_.table(), &*machine_),
       leader_commands_(parts_.executor, &*machine_, &applier_, &proposer_,
                        options.new_default_retry, [this] { Pump(); }),
       throttle_({.node = parts_.paces,
@@ -161,6 +162,7 @@ void Shard::Submit(Submission submission) {
   if (!leading()) return GiveBack(source_, std::move(submission), leadership_.obstacle());
   FitToLevel(leader_commands_.ComingLevel(), &submission.command);
   if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &submission.command);
+  LeaveOutTopics(*machine_, &submission.command);
   if (const absl::Status level = leader_commands_.CheckLevel(submission.command); !level.ok()) {
     if (submission.done) std::move(submission.done)(FailedResult(level));
     return;

@@ -25,6 +25,7 @@
 #include "server/engine/shard/overlay/failure_reader.h"
 #include "server/engine/shard/overlay/note_reader.h"
 #include "server/engine/shard/overlay/step_reader.h"
+#include "server/engine/shard/topics.h"
 #include "server/engine/shard/travel_lists.h"
 
 namespace holdfast {
@@ -183,6 +184,7 @@ void ShardQueries::AnswerNothingReady(ExecuteDone done) {
 // for a reserve.
 void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, int loads_left,
                              OfferDone done) {
+  std::erase_if(queues, [this](const std::string& each) { return IsClosedTopic(*machine_, each); });
   Command command;
   auto& reserve = command.body.emplace<ReserveCommand>();
   reserve.queues.assign(queues.begin(), queues.end());

@@ -15,7 +15,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
   if (waiter->from_peer && waiter->offer_only) ++watches_;
   if (waiter->request.knows_waits) ++knowing_waits_;
   for (const std::string& queue : waiter->request.queues) {
-    ListsOf(*waiter)[queue].insert({waiter->turn, waiter->id});
+    ListsOf(*waiter)[queue].insert(TurnOf(*waiter));
   }
   if (waiter->request.client != ClientKey()) ++by_client_[waiter->request.client];
   deadlines_.insert({waiter->deadline_micros, waiter->id});
@@ -37,7 +37,7 @@ WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator 
   for (const std::string& queue : waiter->request.queues) {
     const auto list = lists.find(queue);
     CHECK(list != lists.end());
-    list->second.erase({waiter->turn, waiter->id});
+    list->second.erase(TurnOf(*waiter));
     if (list->second.empty()) lists.erase(list);
   }
   waiter->parked = false;
@@ -57,6 +57,13 @@ WaiterPtr WaiterTable::TakeFirst(const Lists& lists, std::string_view queue) {
   const auto list = lists.find(queue);
   if (list == lists.end()) return nullptr;
   return Take(waiters_.find(list->second.begin()->id));
+}
+
+WaiterPtr WaiterTable::TakeForPush(std::string_view queue) {
+  const auto list = for_grants_.find(queue);
+  if (list == for_grants_.end()) return nullptr;
+  const auto first = waiters_.find(list->second.begin()->id);
+  return first->second->request.for_push ? Take(first) : nullptr;
 }
 
 std::vector<WaiterPtr> WaiterTable::TakeForSetAside(std::string_view queue, uint64_t jobs) {

@@ -1,5 +1,5 @@
 // The reserves of one shard that have found nothing and wait for a job, first come first served
-// in each queue.
+// in each queue. A pusher's reserve goes before all others.
 //
 //            Park                TakeForGrant
 //   (new) ─────────▶ parked ─────────────────────────▶ (the shard proposes its reserve)
@@ -56,6 +56,8 @@ class WaiterTable {
   WaiterPtr TakeForGrant(std::string_view queue) {
     return watches_ > 0 && IsOfferNext(queue) ? nullptr : TakeFirst(for_grants_, queue);
   }
+  // Takes out a waiter with for_push; nullptr if the queue has none.
+  WaiterPtr TakeForPush(std::string_view queue);
   WaiterPtr TakeForOffer(std::string_view queue) { return TakeFirst(for_offers_, queue); }
   // The same, of either kind.
   WaiterPtr TakeNext(std::string_view queue) {
@@ -95,6 +97,9 @@ class WaiterTable {
   };
   using Lists = absl::flat_hash_map<std::string, absl::btree_set<Turn>, StringHash, StringEqual>;
 
+  static Turn TurnOf(const Waiter& waiter) {
+    return {waiter.request.for_push ? 0 : waiter.turn, waiter.id};
+  }
   Lists& ListsOf(const Waiter& waiter) { return waiter.offer_only ? for_offers_ : for_grants_; }
   bool IsOfferNext(std::string_view queue) const;
   std::vector<WaiterPtr> TakeAll(bool offer_only);

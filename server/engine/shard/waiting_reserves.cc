@@ -11,6 +11,7 @@
 #include "server/engine/shard/answers.h"
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/pacing/fair_share.h"
+#include "server/engine/shard/topics.h"
 
 namespace holdfast {
 
@@ -75,6 +76,11 @@ void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_mic
   queues.insert(queues.end(), passed_on_.begin(), passed_on_.end());
   passed_on_.clear();
   for (const std::string& queue : queues) {
+    if (IsClosedTopic(*machine, queue)) {
+      if (PushableJobs(*machine, queue, log_now) == 0) continue;
+      while (WaiterPtr waiter = table_.TakeForPush(queue)) proposer->Try(std::move(waiter));
+      continue;
+    }
     if (table_.any_knows_waits()) {
       WakeForSetAside(queue, SetAsideJobs(*machine, queue, log_now), proposer);
     }

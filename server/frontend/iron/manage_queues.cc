@@ -75,7 +75,7 @@ void FillPage(const CallPtr& call, QueuePage page) {
 void ReplyWithQueue(Call* call, const QueueOptions& options, std::optional<PushSettings> push,
                     const std::string& counts) {
   if (push && !call->caller().May(auth::Permission::kManage, call->queue())) {
-    push = WithoutPushSecrets(*std::move(push));
+    push = WithSubscriberLabels(*std::move(push));
   }
   std::string json = R"({"queue":{)";
   AppendSettings(call->target(), options, push ? &*push : nullptr, &json);
@@ -177,8 +177,7 @@ void FinishPushEdit(const Call& call, const std::optional<PushSettings>& before,
   if (!draft->push) return;
   const PushSettings old = before.value_or(PushSettings());
   NoteSubscriberCreators(old.subscribers, call.caller().name(), &draft->push->subscribers);
-  add(RemovalWarnings(old, *draft->push));
-  add(SharingWarnings(old, *draft->push));
+  add(SubscriberChangeWarnings(call.queue(), old, *draft->push));
 }
 
 void ChangeQueue(const CallPtr& call, Existence existence) {
@@ -242,11 +241,9 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     merge(filtered, &draft->push->subscribers);
     NoteSubscriberCreators(earlier.subscribers, call->caller().name(), &draft->push->subscribers);
     // A call that gives only names removes them on purpose.
-    warnings->settings =
-        parts == SubscriberParts::kAll ? RemovalWarnings(earlier, *draft->push) : SettingWarnings();
-    if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
-    const SettingWarnings shared = SharingWarnings(earlier, *draft->push);
-    warnings->settings.insert(warnings->settings.end(), shared.begin(), shared.end());
+    if (parts == SubscriberParts::kOnlyNames) return std::nullopt;
+    warnings->settings = SubscriberChangeWarnings(call->queue(), earlier, *draft->push);
+    AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
@@ -306,17 +303,9 @@ void DeleteQueue(const CallPtr& call) {
   if (const absl::Status body = CheckUnusedBody(call->request().body); !body.ok()) {
     return call->Fail(body);
   }
-  // IronMQ's users expect the subscribers to go, but they cannot see schedules.
-  const QueueQuery query = {.queue = call->queue(), .stale = true};
-  call->engine()->Ask(query, [call](const QueueResult& read) {
-    const bool has_schedules = !read.queues.empty() && read.queues.front().schedule_bytes > 0;
-    call->Execute(DeleteQueueCommand{.queue = call->queue()},
-                  [call, has_schedules](const ExecuteResult& result) {
-                    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
-                    if (has_schedules)
-                      NoteSettingWarnings({{&kWarnQueueDeleteRemovesMore, ""}}, call->queue());
-                    call->Confirm("Deleted");
-                  });
+  call->Execute(DeleteQueueCommand{.queue = call->queue()}, [call](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
+    call->Confirm("Deleted");
   });
 }
 

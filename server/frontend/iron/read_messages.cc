@@ -25,6 +25,7 @@
 #include "server/frontend/iron/requests.h"
 #include "server/services/push/push_calls.h"
 #include "server/services/push/settings/push_editor.h"
+#include "server/services/push/subscriber_label.h"
 
 namespace holdfast::iron {
 namespace {
@@ -81,12 +82,13 @@ void AppendStatus(const SubscriberStatus& status, const std::string& url, uint32
 }
 
 std::string StatusList(Call* call, const PushReport& report) {
-  const PushSettings settings = call->caller().May(auth::Permission::kManage, call->queue())
-                                    ? report.settings
-                                    : WithoutPushSecrets(report.settings);
+  const bool may_manage = call->caller().May(auth::Permission::kManage, call->queue());
+  const PushSettings settings =
+      may_manage ? report.settings : WithSubscriberLabels(report.settings);
   const LogDuration wall_shift = call->engine()->Info().wall_shift.Now();
   std::string list = "[";
-  for (const SubscriberStatus& status : report.statuses) {
+  for (SubscriberStatus status : report.statuses) {
+    if (!may_manage) status.name = SubscriberLabel(status.name);
     const auto found = std::ranges::find(settings.subscribers, status.name, &PushSubscriber::name);
     const bool was_removed = found == settings.subscribers.end();
     AppendComma(&list);

@@ -71,7 +71,6 @@ struct QueueSample {
   bool paused = false;
   bool held = false;
   bool pushes = false;
-  uint64_t taken_jobs = 0;  // see HistoryQueries::TakenJobs
   std::string dead_letter_queue;
   std::string pause_reason;
   // Those that are down, and why. Only the shard's leader knows them. Empty: none.

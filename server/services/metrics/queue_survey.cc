@@ -122,7 +122,6 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
     sample.pause_reason = queue.pause_reason;
     sample.held = queue.held_until > slice.now;
     sample.pushes = queue.push != nullptr;
-    sample.taken_jobs = histories.TakenJobs(queue.id);
     sample.age = slice.now - queue.created;
     if (queue.paused_since != LogTime()) sample.paused_for = slice.now - queue.paused_since;
     if (const RateLimit& rate = queue.options.max_rate; !rate.none()) {

@@ -93,7 +93,6 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
   rule(ProblemKind::kQueueBuried,
        sample.count(JobState::kBuried) > 0 && now - queue.last_burial < kBurialIsNewFor, now);
   rule(ProblemKind::kQueueExpiring, now - queue.last_expiry < kBurialIsNewFor, now);
-  rule(ProblemKind::kWorkerOnTopic, sample.pushes && now - queue.last_taken < kBurialIsNewFor, now);
   rule(ProblemKind::kQueueGrowing,
        !sample.paused && queue.peaked - queue.rise_began >= kGrowingAfter &&
            queue.peak - queue.rise_from >= kGrowthJobsMin,
@@ -116,7 +115,6 @@ QueueTrend FirstTrend(const QueueSample& sample, MonotonicTime last_survey, Mono
   if (TrendSpan(sample.age) > now - last_survey + absl::Seconds(5)) {
     queue.sample.totals = queue.older = queue.newer = sample.totals;
     queue.sample.times = sample.times;
-    queue.sample.taken_jobs = sample.taken_jobs;
     queue.counted_from = now;
   } else {
     queue.attended = last_survey;
@@ -239,7 +237,6 @@ QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime no
     }
     if (growth.buried > 0) queue.last_burial = now;
     if (growth.expired > 0) queue.last_expiry = now;
-    if (sample->taken_jobs > queue.sample.taken_jobs) queue.last_taken = now;
     // An expiry also counts as a deletion or a burial, but shows no worker.
     const uint64_t settled =
         growth.failed + (growth.expired == 0 ? growth.deleted + growth.buried : growth.done);
@@ -311,10 +308,6 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kQueueExpiring:
       return absl::StrCat("jobs of ", name, " reach their ttl before a ", TakerOfQueue(sample),
                           " takes them: ", sample.totals.expired, " have expired so far");
-    case ProblemKind::kWorkerOnTopic:
-      return absl::StrCat("a worker has taken jobs from ", name,
-                          ", so its subscribers did not get them. Subscribe another queue to it, "
-                          "and move the worker there");
     case ProblemKind::kQueueGrowing:
       return absl::StrFormat("%s has grown from %d to %s: %.0f arrive and %.0f finish per minute",
                              name, queue.rise_from, JobCountText(sample.unpaused_jobs(), "ready"),

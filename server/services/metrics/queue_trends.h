@@ -30,7 +30,6 @@ struct QueueTrend {
   MonotonicTime attended;
   MonotonicTime last_burial = MonotonicTime::InfinitePast();
   MonotonicTime last_expiry = MonotonicTime::InfinitePast();
-  MonotonicTime last_taken = MonotonicTime::InfinitePast();  // by a worker, from a push queue
   // The current rise in the number of ready jobs.
   MonotonicTime rise_began;
   MonotonicTime peaked;

@@ -295,7 +295,8 @@ SubscriberPlaces HeldJob::AddCopies(const PushMoment& at, PushEntry* entry) {
   for (size_t place = 0; place < errands_.size() && bytes < kEntryCopyBytesMax; ++place) {
     if (errands_[place] != Errand::kCopying) continue;
     const std::string& target = route_->settings->subscribers[place].queue;
-    absl::StatusOr<std::string> copy = EncodePushCopy(source, target);
+    absl::StatusOr<std::string> copy =
+        EncodePushCopy(source, target, route_->lines[place]->copy_delay.delay);
     if (!copy.ok() && MaySkipPushCopy(source, *route_->settings, target)) {
       SetErrand(place, Errand::kNone);
       NoteCopy(CaseAt(at), &statuses_.subscribers[place]);

@@ -54,8 +54,8 @@ absl::Status CompletePushReport(const QueueResult& queue, PushReport* report) {
 void ApplyPayloadToReport(Engine* engine, PushReport report,
                           absl::AnyInvocable<void(PushReport) &&> done) {
   const Job job = report.found.jobs.front().job;
-  const bool needs_payload = (job.note_bytes == 0 && report.statuses.size() > 1) ||
-                             std::ranges::any_of(report.settings.subscribers, HasFilter);
+  const bool needs_payload =
+      (job.note_bytes == 0 && report.statuses.size() > 1) || MaySkipSubscribers(report.settings);
   if (!report.found.status.ok() || IsFinished(job) || !needs_payload) {
     return std::move(done)(std::move(report));
   }

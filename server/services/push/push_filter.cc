@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/mutant.h"
 #include "server/engine/codec/payload_codec.h"
@@ -27,10 +28,38 @@ bool PassesPushFilter(const PayloadView& payload, const PushSubscriber& subscrib
   });
 }
 
-}  // namespace
+bool HasJobAlready(const SubscriberStatus& status) {
+  return status.state == SubscriberState::kDone || status.state == SubscriberState::kAccepted;
+}
 
-void ApplyPushFilters(const PushSettings& settings, std::string_view payload,
-                      PushStatuses* statuses) {
+// Headers or secrets may select a tenant behind a URL.
+bool SubscribersShareTarget(const PushSubscriber& one, const PushSubscriber& other) {
+  return one.queue == other.queue && one.url == other.url && one.headers == other.headers &&
+         one.secrets == other.secrets;
+}
+
+bool MergesTargets(const PushSettings& settings) {
+  return settings.mode == PushMode::kMulticast && settings.iron_project.empty();
+}
+
+// The job stays with a subscriber that has it, or else with the first that wants it.
+void SkipRepeatedTargets(const PushSettings& settings, PushStatuses* statuses) {
+  const std::vector<PushSubscriber>& all = settings.subscribers;
+  for (size_t place = 0; place < all.size(); ++place) {
+    SubscriberStatus& status = statuses->subscribers[place];
+    if (HasJobAlready(status) || status.state == SubscriberState::kSkipped) continue;
+    for (size_t other = 0; other < all.size(); ++other) {
+      const SubscriberStatus& theirs = statuses->subscribers[other];
+      const bool serves =
+          HasJobAlready(theirs) || (other < place && theirs.state != SubscriberState::kSkipped);
+      if (!serves || !SubscribersShareTarget(all[place], all[other])) continue;
+      status.state = SubscriberState::kSkipped;
+      break;
+    }
+  }
+}
+
+void SkipUnwanted(const PushSettings& settings, std::string_view payload, PushStatuses* statuses) {
   if (std::ranges::none_of(settings.subscribers, HasFilter) || MutantIs(Mutant::kFilterIgnored)) {
     return;
   }
@@ -39,13 +68,31 @@ void ApplyPushFilters(const PushSettings& settings, std::string_view payload,
   if (!view.ok()) return;
   for (size_t place = 0; place < settings.subscribers.size(); ++place) {
     SubscriberState& state = statuses->subscribers[place].state;
-    if (state == SubscriberState::kDone || state == SubscriberState::kAccepted) continue;
+    if (HasJobAlready(statuses->subscribers[place])) continue;
     if (!PassesPushFilter(*view, settings.subscribers[place])) {
       state = SubscriberState::kSkipped;
     } else if (state == SubscriberState::kSkipped) {
       state = SubscriberState::kPending;
     }
   }
+}
+
+}  // namespace
+
+void ApplyPushFilters(const PushSettings& settings, std::string_view payload,
+                      PushStatuses* statuses) {
+  SkipUnwanted(settings, payload, statuses);
+  if (MergesTargets(settings)) SkipRepeatedTargets(settings, statuses);
+}
+
+bool MaySkipSubscribers(const PushSettings& settings) {
+  const std::vector<PushSubscriber>& all = settings.subscribers;
+  return std::ranges::any_of(all, [&](const PushSubscriber& one) {
+    const auto is_twin = [&one](const PushSubscriber& other) {
+      return &other != &one && SubscribersShareTarget(one, other);
+    };
+    return HasFilter(one) || (MergesTargets(settings) && std::ranges::any_of(all, is_twin));
+  });
 }
 
 }  // namespace holdfast

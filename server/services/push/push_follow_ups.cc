@@ -147,7 +147,8 @@ std::string ErrorReportBody(JobId job, const PayloadView& payload,
 
 }  // namespace
 
-absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string_view target) {
+absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string_view target,
+                                           LogDuration delay) {
   if (!IsValidQueueName(target)) return absl::InvalidArgumentError("the queue's name is not valid");
   ASSIGN_OR_RETURN(PayloadView copy, DecodePayload(source.payload));
   ASSIGN_OR_RETURN(const std::string path, ExtendPushPath(copy, source.queue, target));
@@ -170,6 +171,7 @@ absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string
   JobSpec spec;
   spec.priority = source.job.priority;
   spec.group = copy.group;
+  spec.delay = delay;
   spec.ttl = ttl;
   return EncodeAddressedJob(target, spec, copy);
 }

@@ -36,7 +36,8 @@ struct PushSource {
 // The copy has the job's body, attributes, priority and group, and the rest of a ttl that is the
 // job's own. It has no dedup key, and the lease length of its own queue. An error says why there
 // can be no copy.
-absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string_view target);
+absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string_view target,
+                                           LogDuration delay = {});
 // True if the job came through `target`, and the lack of a copy is no failure. That needs a
 // multicast in which another subscriber can get the job, so that no job vanishes undelivered.
 bool MaySkipPushCopy(const PushSource& source, const PushSettings& settings,

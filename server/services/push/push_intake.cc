@@ -85,6 +85,7 @@ void PushIntake::Reserve(const Demand& demand, uint32_t jobs, bool waits) {
   request.wait = waits ? absl::Hours(1) : absl::ZeroDuration();
   request.holder = demand.holder;
   request.lease = demand.lease;
+  request.for_push = true;
   auto answered = [this, batch](ExecuteResult result) { OnReserved(batch, std::move(result)); };
   const ReserveId id = parts_.engine->Reserve(std::move(request), parts_.calls->Await(answered));
   if (waits) waiting_ = id;
@@ -129,6 +130,7 @@ void PushIntake::OnStatuses(TakenJob* taken, const JobResult& result) {
 
 void PushIntake::PassOn() {
   while (!batches_.empty() && batches_.front().answers_left == 0) {
+    if (!batches_.front().jobs.empty() && !parts_.may_pass_on()) return;
     Batch batch = std::move(batches_.front());
     batches_.pop_front();
     asked_ -= batch.asked;

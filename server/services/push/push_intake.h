@@ -45,6 +45,8 @@ class PushIntake {
     LoopCalls* calls = nullptr;
     std::string queue = {};
     std::function<void(TakenJob)> on_job = {};
+    // False: reserved jobs wait here until a later PassOn.
+    std::function<bool()> may_pass_on = {};
   };
   struct Demand {
     uint64_t jobs = 0;       // including those that have been asked for
@@ -59,6 +61,8 @@ class PushIntake {
 
   // Sends the jobs that were given back, and then reserves. With no demand, a waiting reserve ends.
   void Pump(const Demand& demand);
+  // Calls on_job for the jobs that are complete, in their order.
+  void PassOn();
   // The waiting reserve ends, so that the next one can have other terms.
   void CancelWait();
   // The hand-out will leave no trace.
@@ -85,7 +89,6 @@ class PushIntake {
   void Reserve(const Demand& demand, uint32_t jobs, bool waits);
   void OnReserved(Batch* batch, ExecuteResult result);
   void OnStatuses(TakenJob* taken, const JobResult& result);
-  void PassOn();
   void Rest();
 
   const Parts parts_;

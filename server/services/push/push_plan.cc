@@ -19,6 +19,7 @@
 #include "queue/model/retry_delay.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/push_receipts.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/subscriber_label.h"
 
@@ -139,6 +140,25 @@ PushStep StepAfterAck(const PushCase& push, const PushStatuses& statuses) {
   return verdict == PushVerdict::kFailed && is_awaited ? PushStep::kRetry : PushStep::kNote;
 }
 
+// nullptr: the job does not know the subscriber. One that has only got a name keeps the jobs that
+// it has received under its default name.
+const SubscriberStatus* FindStoredStatus(const PushSubscriber& subscriber,
+                                         const PushStatuses& stored, const PushSettings& settings) {
+  const auto find = [&stored](const std::string& name) {
+    const auto found = std::ranges::find(stored.subscribers, name, &SubscriberStatus::name);
+    return found == stored.subscribers.end() ? nullptr : &*found;
+  };
+  const SubscriberStatus* const own = find(subscriber.name);
+  if (own != nullptr || stored.subscribers.empty()) return own;
+  const std::string name =
+      subscriber.url.empty() ? subscriber.queue : DefaultNameOfUrl(subscriber.url);
+  const SubscriberStatus* const unnamed = find(name);
+  const bool is_renamed =
+      unnamed != nullptr && unnamed->state == SubscriberState::kDone &&
+      std::ranges::count(settings.subscribers, name, &PushSubscriber::name) == 0;
+  return is_renamed ? unnamed : nullptr;
+}
+
 }  // namespace
 
 std::string PushExcerpt(std::string_view text, size_t bytes_max) {
@@ -163,12 +183,12 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
   PushStatuses aligned = {.kicks = job.kicks};
   aligned.subscribers.reserve(settings.subscribers.size());
   for (const PushSubscriber& subscriber : settings.subscribers) {
-    const auto found =
-        std::ranges::find(stored.subscribers, subscriber.name, &SubscriberStatus::name);
-    const bool is_new = found == stored.subscribers.end() ||
-                        (MutantIs(Mutant::kFanOutRepeated) && !subscriber.queue.empty());
+    const SubscriberStatus* const found = FindStoredStatus(subscriber, stored, settings);
+    const bool is_new =
+        found == nullptr || (MutantIs(Mutant::kFanOutRepeated) && !subscriber.queue.empty());
     SubscriberStatus& status = aligned.subscribers.emplace_back(
         is_new ? SubscriberStatus{.name = subscriber.name} : *found);
+    status.name = subscriber.name;
     if (status.state == SubscriberState::kSkipped && !HasFilter(subscriber)) {
       status.state = SubscriberState::kPending;
     }

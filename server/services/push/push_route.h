@@ -43,6 +43,14 @@ struct PushMoment {
   const Outbox* outbox = nullptr;  // valid until the next command. nullptr: unknown
 };
 
+// See copy_delays.h. The times are monotonic.
+struct CopyDelay {
+  LogDuration delay = {};
+  bool responds = true;  // the last read succeeded in time
+  int64_t next_read_micros = 0;
+  int64_t awaited_until_micros = 0;
+};
+
 // It outlasts changes of the settings that keep the subscriber's name and address.
 struct PushLine {
   // The concurrency of a subscriber that is a queue.
@@ -76,6 +84,7 @@ struct PushLine {
   WaitingLine waiting;                   // for a slot
   uint32_t displaced = 0;                // so many of the last of those must leave
   uint32_t copies = 0;                   // that are not logged yet
+  CopyDelay copy_delay = {};
   BoardRowId row;
   bool has_ungrouped_copy = false;  // one was logged since the last pump
   int64_t order_check_micros = 0;   // the queue's options are not read again before this

@@ -26,6 +26,7 @@ struct PushAttempt {
   uint32_t tries = 0;  // at this subscriber, including this one
   LogTime now = {};
   bool wants_result = false;
+  std::string former_cluster = {};  // that issued the job's id (former_clusters.h). Empty: this one
 };
 
 // Thread-safety: thread-safe.

@@ -22,11 +22,13 @@
 #include "queue/model/job_times.h"
 #include "queue/model/retiming.h"
 #include "queue/travel_queries.h"
+#include "server/engine/codec/former_clusters.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/unmatched_label.h"
 #include "server/engine/shard/offer.h"
 #include "server/engine/warning_log.h"
 #include "server/services/push/answer_secrets.h"
+#include "server/services/push/copy_delays.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
@@ -101,7 +103,8 @@ QueuePusher::QueuePusher(Parts parts, const QueueRecord& queue)
                .engine = parts_.engine,
                .calls = &calls_,
                .queue = name_,
-               .on_job = [this](TakenJob taken) { OnJob(std::move(taken)); }}),
+               .on_job = [this](TakenJob taken) { OnJob(std::move(taken)); },
+               .may_pass_on = [this] { return KnowsCopyDelays(); }}),
       jobs_({.engine = parts_.engine,
              .calls = &calls_,
              .intake = &intake_,
@@ -257,6 +260,17 @@ PushMoment QueuePusher::Moment() {
   return moment_;
 }
 
+bool QueuePusher::KnowsCopyDelays() {
+  if (is_retired_) return true;
+  const auto on_read = [weak = weak_from_this()] {
+    if (const std::shared_ptr<QueuePusher> self = weak.lock()) self->PumpSoon();
+  };
+  const int64_t until =
+      RefreshCopyDelays(*route_, {.loop = loop_, .engine = parts_.engine, .on_read = on_read});
+  if (until != 0) PumpAt(until);
+  return until == 0;
+}
+
 void QueuePusher::OnJob(TakenJob taken) {
   // The queue may have been deleted, and another may have its name.
   if (!HasCurrentRoute() || taken.job.queue != id_) return intake_.GiveBack(taken.job);
@@ -282,6 +296,7 @@ void QueuePusher::PumpAt(int64_t micros) {
 
 void QueuePusher::Pump() {
   if (is_finished_) return;
+  intake_.PassOn();
   const PushMoment at = Moment();
   if (at.micros >= review_micros_) {
     review_micros_ = at.micros + kPushReviewMicros;
@@ -400,7 +415,7 @@ void QueuePusher::Reserve(const PushMoment& at) {
   }
   const uint64_t room = parts_.shares->Room(jobs_.load(), MeanJobBytesOf(*queue));
   intake_.Pump({.jobs = std::min(Demand(*queue, at), room),
-                .available = AvailableJobs(parts_.host->machine(), name_),
+                .available = PushableJobs(parts_.host->machine(), name_),
                 .one_by_one = queue->options.group_runs,
                 .holder = holder_,
                 .lease = route_->settings->timeout + HeldJobs::kLeaseMargin});
@@ -506,6 +521,8 @@ void QueuePusher::Send(const std::shared_ptr<HeldJob>& job, size_t place, const 
   PushLine& line = *route_->lines[place];
   PushAttempt attempt = job->BeginRequest(place, at);
   attempt.queue = name_;
+  attempt.former_cluster =
+      ClusterOfJob(parts_.host->machine().catalog().rows(), attempt.job.id, "");
   const SubscriberGate::Ticket ticket = line.gate.Begin(at.micros, job->NextTryAt(place, at));
   auto answered = [this, job, place, ticket](PushAnswer answer) {
     OnAnswer(job.get(), place, ticket, std::move(answer));

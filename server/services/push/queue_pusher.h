@@ -86,6 +86,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
   const QueueRecord* FindRecord() const;
   bool HasCurrentRoute() const;
   PushMoment Moment();
+  bool KnowsCopyDelays();
   void OnJob(TakenJob taken);
 
   void PumpSoon();

@@ -51,6 +51,13 @@ LogTime ReadyTimeOfSubject(const WaitFacts& facts) {
   return job.reserves == 0 && job.kicks == 0 ? job.created + job.delay : LogTime();
 }
 
+// Replaces a remedy that would raise the limit, because the job only has to stop.
+void NoteCancelledHolder(const Job& job, WaitCause* cause) {
+  absl::StrAppend(&cause->message, ". Job ", job.id.value(),
+                  " is cancelled, but keeps its place until its handler stops or its lease ends");
+  cause->remedy = EndCancelledRemedy(job);
+}
+
 void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   const QueueRecord& queue = *facts.queue;
   const QueueOptions& options = queue.options;
@@ -76,6 +83,9 @@ void AddCausesOfLimits(const WaitFacts& facts, std::vector<WaitCause>* causes) {
                     options.max_reserved == 1
                         ? "From then on, jobs run at the same time, and can finish out of order."
                         : kCostOfMoreJobs}});
+    const auto cancelled =
+        std::ranges::find_if(facts.reserved, [](const Job& job) { return job.is_cancelled; });
+    if (cancelled != facts.reserved.end()) NoteCancelledHolder(*cancelled, &causes->back());
   }
 }
 
@@ -189,6 +199,8 @@ WaitCause CauseOfGroup(const GroupFacts& group, const WaitFacts& facts) {
   if (group.holding.has_value() && group.holding->state == JobState::kReserved) {
     cause.since = StartOfLease(*group.holding);
     cause.until = LogTime::Never();  // a worker can renew its lease
+    const bool is_in_the_way = view.wait == GroupWait::kLimit || view.wait == GroupWait::kRun;
+    if (is_in_the_way && group.holding->is_cancelled) NoteCancelledHolder(*group.holding, &cause);
   }
   return cause;
 }

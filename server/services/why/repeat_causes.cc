@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "queue/model/command.h"
 #include "queue/model/job.h"
+#include "queue/model/workflow.h"
 #include "server/services/why/wait_words.h"
 
 namespace holdfast {
@@ -22,14 +24,22 @@ int64_t PlainReturnsOf(const Job& job) {
   return std::min<int64_t>(job.releases, ended - job.failures - job.losses);
 }
 
-// nullptr unless the subject, a reserved job or the next ready one keeps coming back.
+// See ReleaseCommand::backs_off. After a failure, the delay may be that of a retry.
+bool BacksOffAfterReturn(const Job& job) {
+  return !IsSuspended(job) && !IsSetAside(job) && job.failures + job.losses == 0 &&
+         PlainReturnsOf(job) > int64_t{kFreeReleases};
+}
+
+// nullptr unless the subject, a reserved job or the next ready or delayed one keeps coming back.
 const Job* FindReturningJob(const WaitFacts& facts) {
   const auto returns = [](const Job& job) {
-    return (job.state == JobState::kReady || job.state == JobState::kReserved) &&
-           PlainReturnsOf(job) >= kReturnsToReport;
+    if (job.state == JobState::kDelayed) return BacksOffAfterReturn(job);
+    return job.state != JobState::kBuried && PlainReturnsOf(job) >= kReturnsToReport;
   };
   if (facts.job.has_value() && returns(facts.job->job)) return &facts.job->job;
   if (!facts.ready.empty() && returns(facts.ready.front())) return &facts.ready.front();
+  if (facts.first_delayed.has_value() && returns(*facts.first_delayed))
+    return &*facts.first_delayed;
   const auto found = std::ranges::find_if(facts.reserved, returns);
   return found == facts.reserved.end() ? nullptr : &*found;
 }
@@ -58,15 +68,16 @@ void AddCausesOfRepeats(const WaitFacts& facts, std::vector<WaitCause>* causes) 
   // Another worker would only take its turn with the same job.
   const auto explained = std::ranges::find_if(*causes, [](const WaitCause& cause) {
     return cause.kind == WaitKind::kWorkersBusy || cause.kind == WaitKind::kNoWorker ||
-           cause.kind == WaitKind::kRunning;
+           cause.kind == WaitKind::kRunning || cause.kind == WaitKind::kBackoff ||
+           cause.kind == WaitKind::kDelay;
   });
   causes->insert(explained,
                  {.kind = WaitKind::kJobReturns,
                   .message = absl::StrCat(
                       "job ", job->id.value(), " keeps coming back: workers have released it ",
-                      PlainReturnsOf(*job),
-                      " times without a failure or a delay. If it fails, they must release "
-                      "it with RELEASE_MODE_FAIL"),
+                      PlainReturnsOf(*job), " times without a failure or a delay",
+                      job->state == JobState::kDelayed ? ", so it waits for its backoff" : "",
+                      ". If it fails, they must release it with RELEASE_MODE_FAIL"),
                   .job = job->id});
 }
 

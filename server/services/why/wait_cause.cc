@@ -76,8 +76,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "pending",
                                                "group_full",
                                                "job_returns",
-                                               "subscriber_failing"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kSubscriberFailing) + 1);
+                                               "subscriber_failing",
+                                               "topic"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kTopic) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -132,9 +133,12 @@ WaitCause CauseOfBurial(const Job& job, const WaitFacts& facts) {
   if (job.buried_reason == BuriedReason::kByWorker && job.buries == 0) {
     why = job.is_oversized ? "it is larger than the queue's max_bytes" : "it arrived buried";
   }
+  const bool stops_group = HasGroup(job) && facts.queue.has_value() &&
+                           facts.queue->options.group_failure == GroupFailure::kStop;
   return {.kind = WaitKind::kBuried,
           .message =
               absl::StrCat("a kick would run it again: ", why,
+                           stops_group ? ". Its group is stopped while it stays buried" : "",
                            IsChild(job) ? ". Its parent waits until it is kicked or deleted" : ""),
           .remedy = KickRemedy(job.id, job.state),
           .since = job.due,
@@ -154,7 +158,7 @@ WaitCause CauseOfLease(const Job& job) {
   if (job.is_cancelled) {
     cause.kind = WaitKind::kCancelling;
     cause.message = "it is cancelled, and ends when its handler has stopped or its lease ends";
-    cause.remedy.cost = "The job ends at once, while its handler may still be running.";
+    cause.remedy = EndCancelledRemedy(job);
   } else if (AsReserved(job).awaits_ack()) {
     cause.kind = WaitKind::kAwaitsAck;
     cause.message = "a subscriber that accepted it has not acknowledged it yet";
@@ -321,6 +325,19 @@ void AddCauseOfSlowStandby(const WaitFacts& facts, std::vector<WaitCause>* cause
                                " ms behind. Check its disk, and the link between the regions")});
 }
 
+// The subscribers get the jobs, so this is only what the workers wait for.
+void AddCauseOfTopic(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  if (!facts.is_closed_topic || facts.workers.active == 0) return;
+  causes->push_back(
+      {.kind = WaitKind::kTopic,
+       .message = absl::StrCat("the queue has subscribers, so its ",
+                               CountOf(facts.workers.active, "worker"),
+                               " will get no jobs. Subscribe another queue, and work on that one"),
+       .remedy = {"holdfast push subscribe " + ShellWord(facts.queue_name) + " queue:NAME",
+                  "NAME gets a copy of each job that the topic has not delivered yet."},
+       .needs_action = true});
+}
+
 WaitCause CauseOfFailingSubscriber(const SubscriberFailures& subscriber) {
   const FailingSubscriberWords words = {
       .failed_requests =
@@ -438,6 +455,7 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
   AddCausesOfRepeats(facts, &causes);
   AddCausesOfFailingSubscribers(facts, &causes);
   AddCauseOfSlowStandby(facts, &causes);
+  AddCauseOfTopic(facts, &causes);
   causes.resize(std::min(causes.size(), kWaitCausesMax));
   return causes;
 }

@@ -63,6 +63,7 @@ enum class WaitKind : uint8_t {
   kGroupFull,
   kJobReturns,
   kSubscriberFailing,
+  kTopic,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

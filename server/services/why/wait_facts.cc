@@ -15,10 +15,12 @@
 #include "absl/strings/str_split.h"
 #include "base/mutant.h"
 #include "queue/model/caps.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/job.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
+#include "server/engine/codec/push_codec.h"
 #include "server/engine/codec/step_codec.h"
 #include "server/engine/engine.h"
 #include "server/engine/open_calls.h"
@@ -159,6 +161,8 @@ class WaitInquiry : public std::enable_shared_from_this<WaitInquiry> {
       if (result.queues.empty())
         return facts_.job.has_value() ? facts_.job.reset() : PlanWaitedLanes();
       const QueueRecord& queue = facts_.queue.emplace(std::move(result.queues.front()));
+      facts_.is_closed_topic = queue.push != nullptr && HasPushSubscribers(queue.push->settings) &&
+                               sources_.engine->Info().level >= kLevelOfClosedTopics;
       facts_.job.has_value() ? PlanDetailsOfJob(*facts_.job, queue) : PlanDetailsOfQueue(queue);
     });
   }

@@ -156,6 +156,7 @@ struct WaitFacts {
   LogTime now = {};
   std::optional<JobView> job = std::nullopt;  // also an outbox entry or a record
   std::optional<QueueRecord> queue = std::nullopt;
+  bool is_closed_topic = false;    // no worker gets its jobs
   std::vector<Job> ready = {};     // the first of them
   std::vector<Job> reserved = {};  // the first few, for a queue or a ready job
   // Only for a queue.

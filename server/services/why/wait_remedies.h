@@ -31,6 +31,12 @@ inline WaitRemedy RetryAllRemedy(const std::string& queue, JobState state) {
           "All buried jobs of the queue run again, and may repeat work that they have done."};
 }
 
+// REQUIRES: the job is reserved and cancelled.
+inline WaitRemedy EndCancelledRemedy(const Job& job) {
+  return {absl::StrCat("holdfast release ", job.id.value(), ":", job.token.value()),
+          "The job ends at once, while its handler may still be running."};
+}
+
 inline WaitRemedy ResumeRemedy(const std::string& queue) {
   return {"holdfast resume " + ShellWord(queue),
           "This ends any pause and all holds of the queue, even if their reasons still apply."};

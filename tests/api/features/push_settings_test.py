@@ -48,7 +48,7 @@ class Service(unittest.TestCase):
         self.assertEqual([(each["name"], each.get("url", "")) for each in settings["subscribers"]],
                          [(URL, PRIVATE_URL), (URL + "#2", URL), ("copies", ""), ("n", URL)])
         self.assertEqual((settings["mode"], settings["timeout"], settings["concurrency"]),
-                         ("PUSH_MODE_MULTICAST", "10s", 32))
+                         ("PUSH_MODE_MULTICAST", "30s", 32))
         self.assertEqual(len(base64.b64decode(settings["secrets"][0]["secret"][6:])), 32)
         warnings = [each for each in first["warnings"] if each["code"] != "subscribed_twice"]
         self.assertEqual(node.push("UpdatePush", queue="q", settings={"subscribers": subscribers}),
@@ -70,7 +70,7 @@ class Service(unittest.TestCase):
             self.assertIn(f"have version {second['version']}, not", refusal["message"])
         third = node.push("UpdatePush", queue="q", settings={"concurrency": 7},
                           update_mask="timeout")
-        self.assertEqual(third["settings"], second["settings"] | {"timeout": "10s"})
+        self.assertEqual(third["settings"], second["settings"] | {"timeout": "30s"})
         reset = node.push("UpdatePush", queue="q", settings={"subscribers": subscribers},
                           update_mask="*")
         self.assertEqual(reset["settings"], settings)
@@ -182,7 +182,7 @@ class CommandLine(unittest.TestCase):
         secret = node.shown("q")["secrets"][0]["secret"]
         self.assertIn("max reserved: 3\n", text)
         self.assertIn(f"push: multicast\nsubscriber: {URL}\n  header: B\n  header: X-Key\n"
-                      "subscriber: queue:copies\npush timeout: 10s\npush concurrency: 32\n"
+                      "subscriber: queue:copies\npush timeout: 30s\npush concurrency: 32\n"
                       f"push ack later: within the job's lease\nsecret: {secret}\n", text)
         for line in ("queue set q --push-timeout 2s --push-mode unicast --no-push-ack-later",
                      "queue set q --push-concurrency 4 --push-ack-time 1m --push-header b:",

@@ -35,6 +35,38 @@ class JobsAndQueuesTest(WhyCase):
             self.lift(subject)
             self.assert_runs(queue, job)
 
+    def test_cancelled_job_keeps_its_place_until_it_is_released(self) -> None:
+        for queue, flag, kind in (("one", "--max-reserved=1", "max_reserved"),
+                                  ("ordered", "--group-ordered", "group_limit")):
+            self.cli("queue", "set", queue, flag)
+            first, second = self.add(queue, 2, group="g")
+            self.assert_runs(queue, first)
+            self.cli("jobs", "cancel", first)
+            cause = self.causes(second)[0]
+            self.assertEqual(cause["kind"], kind)
+            self.assertIn(f"Job {first} is cancelled, but keeps its place", cause["message"])
+            self.assertIn(f"release {first}:", cause["command"])
+            self.lift(second)
+            self.assert_runs(queue, second)
+
+    def test_buried_job_stops_its_group_although_there_is_a_dead_letter_queue(self) -> None:
+        self.cli("queue", "set", "q", "--group-ordered", "--group-failure=stop",
+                 "--max-attempts=1", "--dead-letter-queue=dead")
+        first, second = self.add("q", 2, group="g")
+        self.node.call("Release", leases=[self.take("q")["lease"]], mode="fail")
+        self.assertIn("Its group is stopped", self.causes(first)[0]["message"])
+        self.assertTrue(self.causes(second)[0]["needs_action"])
+
+    def test_backoff_of_plain_releases_is_explained(self) -> None:
+        self.cli("queue", "set", "q", "--backoff-min=1h", "--backoff-max=1h")
+        (job,) = self.add("q")
+        for _ in range(3):
+            self.node.call("Release", leases=[self.take("q")["lease"]])
+        for subject in job, "q":
+            cause = self.causes(subject)[0]
+            self.assertEqual(cause["kind"], "job_returns")
+            self.assertIn("so it waits for its backoff", cause["message"])
+
     def test_pause_and_hold_end_with_a_resume(self) -> None:
         queue = "a;$(b)"
         first, second, third = self.add(queue, 3)

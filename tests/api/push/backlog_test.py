@@ -215,7 +215,6 @@ class Backlog(unittest.TestCase):
         node.await_metric('holdfast_push_unmatched_jobs_total{queue="t"}', 37)
         self.assertIn("unmatched: 37 jobs", node.cli("push", "show", "t").stdout)
         await_problem(node, "queue_unmatched", "has dropped 37 jobs")
-        self.assertEqual(problems(node, "worker_on_topic"), [])
 
     def test_unfinished_response_is_counted_and_logged(self) -> None:
         def respond(connection: socket.socket) -> None:
@@ -230,14 +229,6 @@ class Backlog(unittest.TestCase):
         self.assertIn("unfinished responses: 1,", node.cli("push", "show", "t").stdout)
         events = node.wait_until(lambda: node.events("subscriber_unfinished"))
         self.assertNotIn("secret", str(events))
-
-    def test_worker_that_finishes_a_topics_job_is_a_problem(self) -> None:
-        node = Node(self).wait_ready()
-        node.subscribe("t", self.slow, concurrency=1)
-        publish(node, 2)
-        (job,) = node.call("Reserve", queues=["t"], wait="60s")["jobs"]
-        node.call("Delete", leases=[job["lease"]])
-        await_problem(node, "worker_on_topic", "taken jobs from queue 't'")
 
 
 if __name__ == "__main__":

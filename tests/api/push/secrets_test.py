@@ -52,6 +52,26 @@ class SecretsTest(unittest.TestCase):
         # While the pusher has the job, it only counts as running.
         self.node.wait_until(names_subscriber)
 
+    def test_settings_and_statuses_show_labels_without_the_permission_manage(self) -> None:
+        self.subscribe(PATH)
+        self.node.cli("pause", "chat")
+        job = self.node.enqueue("chat")
+        admin, reader = (
+            {"HOLDFAST_TOKEN": self.node.cli("token", "create", *flags, "--data-dir",
+                                             self.node.data).stdout.strip()}
+            for flags in (["admin"], ["reader", "--allow", "inspect:chat"]))
+        for command in ("push", "show", "chat"), ("push", "status", job), ("jobs", "show", job):
+            self.node.client_env.update(admin)
+            self.assertIn(PATH, json.dumps(self.node.ask(*command)))
+            self.node.client_env.update(reader)
+            shown = json.dumps(self.node.ask(*command))
+            self.assertRegex(shown, LABEL)
+            self.assertNotRegex(shown, SECRETS)
+        label = self.node.ask("push", "show", "chat")["push"]["subscribers"][0]["url"]
+        self.node.client_env.update(admin)
+        self.assertIn("is a label",
+                      self.node.cli("push", "subscribe", "chat", label, codes=[1]).stderr)
+
     def test_records_and_dead_letters_show_labels(self) -> None:
         self.subscribe(PATH)
         self.node.cli("queue", "set", "chat", "--keep-finished", "1h")

@@ -3,15 +3,17 @@
 import base64
 import concurrent.futures
 import json
+import select
 import threading
 import unittest
 from typing import Any
 
-from tests.api.http.http_node import HOLDFAST, JSON
+from tests.api.http.http_node import HOLDFAST, JSON, read_response
 from tests.api.push.push_node import Node, encoded
 from tests.api.push.receiver import OK, Answer, Push, Receiver
 from tests.harness.cluster import Cluster
 from tests.harness.process import ProcessFailed
+from tests.harness.wait import PATIENCE_S
 
 # A target may take a quarter of a shard's outbox.
 OUTBOX_SHARE = 25_000
@@ -54,6 +56,49 @@ class Topics(unittest.TestCase):
 
     def states(self, job: str) -> list[str]:
         return [each["state"].removeprefix("PUSH_STATE_") for each in self.node.statuses(job)]
+
+    def test_each_target_gets_one_copy(self) -> None:
+        receiver = Receiver(self)
+        url = f"http://127.0.0.1:{receiver.port}/"
+        put(self.node, "twins", name="paid", queue="twins.copy", match=PAID)
+        put(self.node, "twins", queue="twins.copy")
+        for name, headers in ("a", {}), ("b", {}), ("tenant", {"X-Tenant": "1"}):
+            put(self.node, "twins", name=name, url=url, headers=headers)
+        for kind in "paid", "sent":
+            self.node.enqueue("twins", kind.encode(), attributes={"type": kind})
+        self.node.wait_empty("twins")
+        self.assertCountEqual(bodies(take(self.node, "twins.copy", 2)), ["paid", "sent"])
+        self.assertEqual(self.node.counts("twins.copy"), {"reserved": 2})
+        self.assertCountEqual([push.headers["Holdfast-Subscriber"] for push in receiver.pushes],
+                              ["a", "tenant"] * 2)
+
+    def test_one_acknowledgement_serves_a_shared_target(self) -> None:
+        receiver = Receiver(self, lambda _: (202, {}, b""))
+        url = f"http://127.0.0.1:{receiver.port}/"
+        self.node.subscribe("acks", {"name": "a", "url": url}, {"name": "b", "url": url},
+                            ack_later=True, ack_time="1h")
+        job = self.node.enqueue("acks")
+        self.node.wait_until(lambda: self.states(job)[0] == "ACCEPTED")
+        self.assertEqual(self.states(job), ["ACCEPTED", "SKIPPED"])
+        self.node.push("AckPush", ack=receiver.pushes[0].headers["Holdfast-Ack"])
+        self.assertEqual((self.node.counts("acks"), len(receiver.pushes)), ({}, 1))
+
+    def test_subscriber_that_gets_a_name_gets_no_job_again(self) -> None:
+        receiver = Receiver(self, lambda _: (500, {}, b""))
+        url = f"http://127.0.0.1:{receiver.port}/"
+        self.node.subscribe("naming", {"queue": "naming.copy"}, url)
+        job = self.node.enqueue("naming")
+        self.node.wait_until(lambda: self.node.counts("naming") == {"buried": 1})
+        self.node.subscribe("naming", {"name": "billing", "queue": "naming.copy"}, url)
+        self.assertEqual(self.states(job), ["DONE", "FAILED"])
+
+    def test_copy_gets_the_delay_of_its_queue(self) -> None:
+        self.node.cli("queue", "set", "later", "--label", "holdfast:sqs:DelaySeconds=900")
+        for queue in "later", "now":
+            put(self.node, "delays", queue=queue)
+        self.node.enqueue("delays")
+        take(self.node, "now", 1)
+        self.assertEqual(self.node.wait_until(lambda: self.node.counts("later")), {"delayed": 1})
 
     def test_an_unnamed_url_does_not_replace_another(self) -> None:
         for _ in range(2):
@@ -205,6 +250,32 @@ class Topics(unittest.TestCase):
         for _ in range(4):
             copies += take(other, "copy", 1000)
         self.assertEqual(bodies(copies), numbers)
+
+    def test_workers_on_all_nodes_get_no_job_of_a_topic_until_it_has_no_subscriber(self) -> None:
+        nodes = self.enterContext(Cluster(
+            HOLDFAST, 3, node_class=lambda _binary, **settings: Node(self, **settings)))
+        release = threading.Event()
+        receiver = Receiver(self, lambda _: release.wait(PATIENCE_S) and OK)
+        self.addCleanup(release.set)
+        nodes[0].subscribe("t", {"name": "slow", "url": f"http://127.0.0.1:{receiver.port}/"},
+                           concurrency=1)
+        nodes[0].call("Enqueue", queue="t", jobs=[{"priority": 1}] * 20)
+        receiver.wait_for(1)
+        others = list("abcd")  # Some are in the topic's shard, and some are not.
+        for node in nodes:
+            for queue in others:
+                nodes[0].enqueue(queue, priority=2)
+            jobs = node.call("Reserve", queues=["t", *others], max_jobs=99, wait="60s", lease="1h",
+                             worker={"name": "analytics"})["jobs"]
+            self.assertCountEqual([job["queue"] for job in jobs], others)
+            self.assertEqual(node.call("Reserve", queues=["t"])["jobs"], [])
+        polls = [node.begin_reserve("t") for node in nodes]
+        self.assertIn("topic", [cause["kind"] for cause in nodes[1].ask("why", "t")["causes"]])
+        nodes[0].enqueue("t")
+        self.assertEqual(select.select(polls, [], [], 0.2)[0], [])
+        nodes[0].push("DeleteSubscriber", queue="t", name="slow")
+        for poll in polls:
+            self.assertEqual(len(json.loads(read_response(poll)[1])["jobs"]), 1)
 
     def test_hundred_first_subscribers_at_once_are_all_kept(self) -> None:
         nodes = self.enterContext(Cluster(

@@ -1,31 +1,31 @@
-"""Warnings about subscribers. No job is enqueued, so nothing is pushed."""
+"""Guards and warnings about subscribers. No job is enqueued, so nothing is pushed."""
 
+import concurrent.futures
 import socket
 import unittest
 from typing import Any
 
-from tests.api.warnings.warning_case import WarningCase
+from tests.api.warnings.push_case import PushCase
 
 
-class SubscribersTest(WarningCase):
+class SubscribersTest(PushCase):
     def own_port(self) -> int:
         return int(self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1])
 
     def subscribe(self, topic: str = "q", **subscriber: Any) -> None:
         self.quiet("Push/PutSubscriber", queue=topic, subscriber=subscriber)
 
-    def subscribe_warned(self, code: str, **subscriber: Any) -> str:
-        def state() -> object:
-            return self.post("Push/GetPush", queue="q")
-
+    def subscribe_guarded(self, code: str, **subscriber: Any) -> str:
         self.post("Push/DeletePush", queue="q")
-        message = self.rejected_then_warned(code, state, "Push/PutSubscriber", queue="q",
-                                            subscriber=subscriber)
+        message = self.push_guarded(code, "PutSubscriber", subscriber=subscriber)
         self.quiet("Push/DeletePush", queue="q")
-        self.assertEqual(message, self.rejected_then_warned(
-            code, state, "Push/UpdatePush", queue="q", settings={"subscribers": [subscriber]}))
+        self.assertEqual(message, self.push_guarded(code, "UpdatePush",
+                                                    settings={"subscribers": [subscriber]}))
         self.quiet("Push/UpdatePush", queue="q", settings={"concurrency": 3})
         return message
+
+    def stored(self) -> Any:
+        return self.quiet("Push/GetPush", queue="q", show_secrets=True)["settings"]["subscribers"]
 
     def test_a_filter_with_operators(self) -> None:
         self.start()
@@ -34,8 +34,9 @@ class SubscribersTest(WarningCase):
                                       ("type", "values", '"paid"'), ("type", "values", "*.paid"),
                                       ("type", "values", "order.#"),
                                       ("type", "prefixes", "region=eu")):
-            self.assertIn(item, self.subscribe_warned(
+            self.assertIn(item, self.subscribe_guarded(
                 "filter_is_plain_text", queue="b", match=[{"attribute": attribute, kind: [item]}]))
+        self.subscribe(queue="b", match=[{"attribute": "type", "prefixes": ["region=eu", "more"]}])
         plain = ["paid", "YQ==", "/a?b=c", "<id@host>", "C#", "auth0|17"]
         self.subscribe(queue="c", match=[
             {"attribute": "type", "values": plain, "prefixes": ["refund."]}])
@@ -48,26 +49,63 @@ class SubscribersTest(WarningCase):
         self.subscribe(name="hook", url=f"{url}/old")
         self.subscribe(queue="audit")
         kept = [{"name": "hook", "url": f"{url}/new"}, {"name": "log", "queue": "audit"}]
-        message = self.rejected_then_warned(
-            "subscriber_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/UpdatePush",
-            queue="q", settings={"subscribers": kept})
-        self.assertRegex(message, rf"^The change removes billing, {url}/\.\.\.[0-9a-f]+\. ")
-        self.assertIn("log (queue audit)", self.warned(
-            "subscriber_removed", "Push/PutSubscriber", queue="q",
-            subscriber={"name": "log", "queue": "other"}))
+        message = self.push_guarded("subscriber_removed", "UpdatePush",
+                                    settings={"subscribers": kept})
+        self.assertRegex(message, rf"The change removes billing, {url}/\.\.\.[0-9a-f]+\. ")
+        self.assertIn("log (queue audit)", self.push_guarded(
+            "subscriber_removed", "PutSubscriber", subscriber={"name": "log", "queue": "other"}))
+
+    def test_a_header_that_is_left_out(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        url = f"http://127.0.0.1:{self.own_port()}/"
+        for name, value in ("X-Key", "hidden1"), ("x-key", "hidden2"):
+            self.subscribe(name="a", url=url, headers={name: value})
+        self.subscribe(name="b", url=url, headers={"X-Key": "hidden3"})
+        self.assertIn("removes b.", self.push_guarded(
+            "subscriber_removed", "UpdatePush", settings={"subscribers": self.stored()[:1]}))
+        message = self.push_guarded("subscriber_removed", "PutSubscriber",
+                                    subscriber={"name": "a", "url": url})
+        self.assertIn("removes the header x-key of a.", message)
+        self.assertNotIn("hidden", message)
+
+    def test_explicit_removals_need_no_acceptance(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        url = f"http://127.0.0.1:{self.own_port()}/"
+        self.subscribe(name="a", url=url, headers={"X-Key": "1", "X-Tenant": "2"})
+        for queue in "bc":
+            self.subscribe(queue=queue)
+        self.node.text("queue set q --push-header X-Key:")
+        self.node.text("push unsubscribe q b")
+        for flags in f"--push a={url}", f"--push a={url}new --yes":
+            self.assertIn("subscriber_removed", self.node.text(f"queue set q {flags}", code=1))
+        self.assertEqual([each["name"] for each in self.stored()], ["a", "c"])
+        self.node.text(f"queue set q --push a={url} --yes")
+        self.assertEqual([each["headers"] for each in self.stored()], [{"X-Tenant": "2"}])
+        self.node.text("push off q")
+        self.assertNotIn("settings", self.quiet("Push/GetPush", queue="q"))
+
+    def test_only_one_of_concurrent_lists_is_stored(self) -> None:
+        def replace(name: str) -> int:
+            return self.post("Push/UpdatePush", queue="q",
+                             settings={"subscribers": [{"queue": name}]})[0]
+
+        self.start()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            statuses = dict(zip("abcdefgh", pool.map(replace, "abcdefgh"), strict=True))
+        self.assertEqual([name for name, status in statuses.items() if status == 200],
+                         [each["name"] for each in self.stored()])
 
     def test_the_longest_list_of_removals_is_cut(self) -> None:
         self.start()
         self.quiet("Push/UpdatePush", queue="q", settings={
             "subscribers": [{"queue": f"{number:0200}"} for number in range(100)]})
         self.assertIn(" and 97 more.", self.node.text(
-            "queue set q --push queue:b --warnings error", code=1))
+            "queue set q --push queue:b", code=1))
 
     def test_a_filter_that_loses_values(self) -> None:
         def narrow(**condition: list[str]) -> str:
-            return self.rejected_then_warned(
-                "filter_narrowed", lambda: self.post("Push/GetPush", queue="q"),
-                "Push/PutSubscriber", queue="q",
+            return self.push_guarded(
+                "filter_narrowed", "PutSubscriber",
                 subscriber={"queue": "b", "match": [{"attribute": "type", **condition}]})
 
         self.start()
@@ -82,76 +120,46 @@ class SubscribersTest(WarningCase):
     def test_a_filter_that_is_left_out(self) -> None:
         self.start()
         self.subscribe(queue="b", match=[{"attribute": "customer", "values": ["anna"]}])
-        self.assertIn("removes the filter of b.", self.rejected_then_warned(
-            "filter_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/PutSubscriber",
-            queue="q", subscriber={"queue": "b"}))
-        self.subscribe(queue="b")
+        self.assertIn("removes the filter of b.", self.push_guarded(
+            "filter_removed", "UpdatePush",
+            settings={"subscribers": [{"name": "n", "queue": "b"}]}))
 
     def test_a_filter_that_is_left_out_in_part(self) -> None:
         self.start()
         paid = {"attribute": "type", "values": ["paid"]}
         self.subscribe(queue="b", match=[{"attribute": "customer", "values": ["anna"]}, paid])
-        self.assertIn("removes the filter of b in part.", self.rejected_then_warned(
-            "filter_removed", lambda: self.post("Push/GetPush", queue="q"), "Push/PutSubscriber",
-            queue="q", subscriber={"queue": "b", "match": [paid]}))
-        self.subscribe(queue="b", match=[paid])
+        self.assertIn("removes the filter of b in part.", self.push_guarded(
+            "filter_removed", "PutSubscriber", subscriber={"queue": "b", "match": [paid]}))
 
-    def test_two_subscribers_with_one_target(self) -> None:
+    def test_one_secret_for_several_hosts(self) -> None:
         self.start(push_allow="only,127.0.0.1")
-        first = {"attribute": "type", "values": ["paid"], "prefixes": ["refund."]}
-        self.subscribe(queue="b", match=[first])
-        for attribute, kind, item in (("type", "values", "paid"), ("type", "values", "refund.all"),
-                                      ("type", "prefixes", "pa"), ("type", "prefixes", "re"),
-                                      ("region", "values", "eu")):
-            second: dict[str, Any] = {
-                "name": "again", "queue": "b", "match": [{"attribute": attribute, kind: [item]}]}
-            self.assertIn("again overlaps with b.", self.rejected_then_warned(
-                "subscribed_twice", lambda: self.post("Push/GetPush", queue="q"),
-                "Push/PutSubscriber", queue="q", subscriber=second))
-            self.subscribe(**second)
-            self.quiet("Push/DeleteSubscriber", queue="q", name="again")
-        self.subscribe(name="others", queue="b", match=[
-            {"attribute": "type", "values": ["refund"], "prefixes": ["paid."]}])
-        url = f"http://127.0.0.1:{self.own_port()}/secret"
-        twice = [{"url": url}, {"name": "hook", "url": url}]
-        self.assertNotIn("secret", self.warned(
-            "subscribed_twice", "Push/UpdatePush", queue="all", settings={"subscribers": twice}))
-        self.quiet("Push/UpdatePush", queue="one",
-                   settings={"subscribers": twice, "mode": "unicast"})
-
-    def test_one_secret_for_several_domains(self) -> None:
-        self.start(push_allow="only,127.0.0.1")
-        hooks = [{"url": f"https://{host}.invalid/"} for host in ("anna", "eu.anna", "ben")]
+        hooks = [{"url": f"http://{host}:{self.own_port()}/"}
+                 for host in ("127.0.0.1", "127.0.0.1", "localhost")]
         self.quiet("Push/UpdatePush", queue="q", settings={"subscribers": hooks[:2]})
-        self.assertIn("anna.invalid and ben.invalid.", self.warned(
-            "secret_shared", "Push/PutSubscriber", queue="q", subscriber=hooks[2]))
-        self.subscribe(**hooks[2])
-        self.quiet("Push/UpdatePush", queue="own",
-                   settings={"subscribers": hooks, "secret_per_subscriber": True})
+        self.assertIn("127.0.0.1 and localhost.",
+                      self.push_guarded("secret_shared", "PutSubscriber", subscriber=hooks[2]))
+        self.quiet("Push/UpdatePush", queue="q", settings={"secret_per_subscriber": True})
+        self.push_guarded("secret_shared", "UpdatePush", settings={},
+                          update_mask="secretPerSubscriber")
 
     def test_an_address_that_the_node_does_not_allow(self) -> None:
         allowed, other = self.own_port(), self.own_port()
         self.start(push_allow=f"127.0.0.1:{allowed}")
         for host in ("127.0.0.1", "localhost"):
-            message = self.subscribe_warned("push_address_not_allowed",
-                                            url=f"http://u:secret@{host}:{other}/secret?secret")
+            self.post("Push/DeletePush", queue="q")
+            message = self.rejected_then_warned(
+                "push_address_not_allowed", lambda: self.post("Push/GetPush", queue="q"),
+                "Push/PutSubscriber", queue="q",
+                subscriber={"url": f"http://u:secret@{host}:{other}/secret?secret"})
             self.assertIn(f"{host}:{other}", message)
             self.assertNotIn("secret", message)
             self.subscribe(url=f"http://{host}:{allowed}/")
-        self.assertNotIn("secret", self.warned("queue_delete_removes_more", "DeleteQueue",
-                                               name="q"))
 
-    def test_a_queue_with_sqs_settings(self) -> None:
+    def test_a_fifo_subscriber_of_a_standard_topic(self) -> None:
         self.start()
-        for queue, name, value in (("late", "DelaySeconds", "5"),
-                                   ("once.fifo", "ContentBasedDeduplication", "true")):
-            self.set_queue(queue, labels={f"holdfast:sqs:{name}": value})
-            self.assertIn(name, self.subscribe_warned("copy_ignores_sqs_settings", queue=queue))
-        self.set_queue("plain", labels={"holdfast:sqs:DelaySeconds": "0"})
-        self.subscribe(queue="plain")
+        self.assertIn("once.fifo",
+                      self.subscribe_guarded("copy_ignores_sqs_settings", queue="once.fifo"))
         self.subscribe("topic.fifo", queue="once.fifo")
-        self.use_token("manage:q,work:q,enqueue:late")
-        self.subscribe(queue="late")
 
 
 if __name__ == "__main__":

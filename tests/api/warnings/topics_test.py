@@ -1,11 +1,12 @@
-"""Work queues that become topics, workers on topics, and the subscribers of a revoked token."""
+"""Work queues that become topics, and the subscribers of a revoked token."""
 
 import pathlib
 import shlex
 import unittest
 from typing import Any
 
-from tests.api.warnings.warning_case import ORDERED, WarningCase
+from tests.api.warnings.push_case import PushCase
+from tests.api.warnings.warning_case import ORDERED
 from tests.harness.process import temporary_folder
 
 LABEL = "holdfast:push:unmatched"
@@ -13,7 +14,7 @@ CODE = "work_queue_becomes_topic"
 AUDIT = {"queue": "audit", "match": [{"attribute": "type", "values": ["invoice"]}]}
 
 
-class TopicsTest(WarningCase):
+class TopicsTest(PushCase):
     def setUp(self) -> None:
         self.start()
 
@@ -30,9 +31,7 @@ class TopicsTest(WarningCase):
 
     def convert(self) -> None:
         self.enqueue()
-        message = self.rejected_then_warned(
-            CODE, self.labels, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
-        self.assertRegex(message, "will be buried.* run holdfast push off q,")
+        self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
 
     def undo(self) -> None:
         hint = self.node.cli("push", "off", "q").stderr
@@ -61,14 +60,23 @@ class TopicsTest(WarningCase):
     def test_filter_that_comes_later_drops_nothing(self) -> None:
         self.enqueue()
         self.quiet("Push/UpdatePush", queue="q", settings={})
-        self.warned(CODE, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
+        self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
         self.await_jobs("q", buried=1)
 
     def test_queue_that_has_only_a_worker_is_a_work_queue(self) -> None:
         self.quiet("Reserve", queues=["q"], worker={"name": "mailer"})
-        self.warned(CODE, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
+        self.push_guarded(CODE, "PutSubscriber", subscriber=AUDIT)
         self.enqueue()
         self.await_jobs("q", buried=1)
+        self.quiet("Push/DeleteSubscriber", queue="q", name="audit")
+        self.push_guarded(CODE, "PutSubscriber", subscriber=AUDIT)
+
+    def test_poller_without_a_name_is_a_worker_too(self) -> None:
+        self.enqueue()
+        (job,) = self.quiet("Reserve", queues=["q"])["jobs"]
+        self.quiet("Delete", leases=[job["lease"]])
+        self.push_guarded(CODE, "PutSubscriber", subscriber={"queue": "copies"})
+        self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
 
     def test_new_or_confirmed_topic_drops_unmatched_jobs(self) -> None:
         self.enqueue()
@@ -111,14 +119,8 @@ class TopicsTest(WarningCase):
     def test_queue_without_room_for_the_label_keeps_its_jobs(self) -> None:
         self.set_queue(labels={str(number): "" for number in range(100)})
         self.enqueue()
-        self.warned(CODE, "Push/PutSubscriber", queue="q", subscriber=AUDIT)
-        self.await_jobs("q", buried=1)
-
-    def test_worker_on_a_topic_is_rejected_even_if_it_may_only_work(self) -> None:
         self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
-        self.use_token("work:q")
-        self.node.client_env["HOLDFAST_TOKEN"] = self.headers["Authorization"].split()[1]
-        self.assertIn("[worker_on_topic]", self.node.text("work q --warnings error -- true", 1))
+        self.await_jobs("q", buried=1)
 
     def test_ordered_subscriber_gets_a_copy_without_a_group(self) -> None:
         series = 'holdfast_warnings_total{code="job_without_group"}'

@@ -123,7 +123,8 @@ class Tokens(unittest.TestCase):
         reader = self.caller("reader", "inspect:p.pushes")
         for path in ("", f"/messages/{message}", f"/messages/{message}/subscribers"):
             shown = json.dumps(reader.ok("GET", "/pushes" + path))
-            self.assertIn(f"http://{closed}/in", shown)
+            self.assertIn(f"http://{closed}/...", shown)
+            self.assertNotIn(f"{closed}/in", shown)
             self.assertNotIn("hidden", shown)
         self.assertNotIn("hidden", json.dumps(self.audited(queue="p.pushes", result="OK")))
         self.admin.create("named", push={"subscribers": [subscriber | {"name": subscriber["url"]}]})

@@ -180,8 +180,9 @@ std::string PushRequestWriter::Head(const PushAttempt& attempt, const PushUrl& u
   AddJobsPushHeaders(attempt, payload.group, options_.base_url, &lines);
   const PushSettings& settings = *attempt.settings;
   AddAttributePushHeaders(settings, payload, &lines);
-  const PushIdentity identity =
-      PushIdentityOf(payload, attempt.queue, {options_.cluster_id, attempt.job.id});
+  const std::string& cluster =
+      attempt.former_cluster.empty() ? options_.cluster_id : attempt.former_cluster;
+  const PushIdentity identity = PushIdentityOf(payload, attempt.queue, {cluster, attempt.job.id});
   const std::string id =
       absl::StrCat("msg_", absl::string_view(identity.cluster.data(), identity.cluster.size()), "_",
                    identity.job.value());

@@ -16,7 +16,6 @@
 #include "server/api/failure.h"
 #include "server/api/setting_warnings.h"
 #include "server/api/validation.h"
-#include "server/api/warning_read.h"
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
 #include "server/services/calls/unary.h"
@@ -24,12 +23,12 @@
 #include "server/services/push/push_calls.h"
 #include "server/services/push/rpc/push_activity.h"
 #include "server/services/push/rpc/push_messages.h"
-#include "server/services/push/rpc/subscriber_review.h"
 #include "server/services/push/settings/former_work_queue.h"
 #include "server/services/push/settings/push_editor.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"
 #include "server/services/push/settings/subscriber_warnings.h"
+#include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
@@ -68,12 +67,26 @@ Violation ReadPushRotation(const Request& request, PushRotation* out) {
   return nullptr;
 }
 
-// Empty if the request sets none, or is invalid. The edit reports that.
-std::vector<PushSubscriber> SubscribersSetBy(pv1::UpdatePushRequest request) {
-  request.clear_subscriber_secrets();  // their check needs the stored settings
-  PushSettings settings;
-  if (ApplyPushUpdate(request, &settings) != nullptr) return {};
-  return std::move(settings.subscribers);
+bool MayManagePush(const rpc::Call* call, const std::string& queue) {
+  return auth::CallerOf(call).May(auth::Permission::kManage, queue);
+}
+
+template <class Messages>
+void LabelSubscribersOf(Messages* messages) {
+  for (auto& each : *messages) each.set_subscriber(SubscriberLabel(each.subscriber()));
+}
+
+void LabelSubscribersOf(pv1::GetPushStatusResponse* response) {
+  LabelSubscribersOf(response->mutable_statuses());
+  for (pv1::PushStatus& status : *response->mutable_statuses()) {
+    if (status.has_activity()) status.mutable_activity()->set_subscriber(status.subscriber());
+  }
+}
+
+void LabelSubscribersOf(pv1::GetPushResponse* response) {
+  LabelSubscribersOf(response->mutable_activities());
+  if (response->has_progress())
+    LabelSubscribersOf(response->mutable_progress()->mutable_backlogs());
 }
 
 // A call that can turn pushing on, and add or replace subscribers.
@@ -84,6 +97,7 @@ struct SubscribingCall {
   std::function<std::optional<Failure>(QueueDraft*)> edit;
   std::function<void(const QueueDraft&)> fill;
   WarningMessages* warnings = nullptr;
+  std::optional<bool> has_listed_workers = std::nullopt;  // nullopt: the nodes were not asked
 };
 
 class PushService final : public rpc::Service {
@@ -91,7 +105,7 @@ class PushService final : public rpc::Service {
   PushService(Engine* engine, PushAllowList allowed, AskSubscribersFn ask_subscribers)
       : Service("holdfast.push.v1.Push", rpc::Audience::kClients),
         engine_(engine),
-        review_(engine, std::move(allowed)),
+        allowed_(std::move(allowed)),
         ask_subscribers_(std::move(ask_subscribers)) {
     Serve("UpdatePush", &PushService::Update);
     Serve("PutSubscriber", &PushService::PutSubscriber);
@@ -127,12 +141,12 @@ class PushService final : public rpc::Service {
                        response->mutable_settings());
       response->set_version(stored.push_version);
     };
-    ReviewAndChange(SubscribersSetBy(*request), {.call = call,
-                                                 .engine = auth::EngineOf(call, engine_).get(),
-                                                 .queue = request->queue(),
-                                                 .edit = edit,
-                                                 .fill = fill,
-                                                 .warnings = response->mutable_warnings()});
+    ReviewAndChange({.call = call,
+                     .engine = auth::EngineOf(call, engine_).get(),
+                     .queue = request->queue(),
+                     .edit = edit,
+                     .fill = fill,
+                     .warnings = response->mutable_warnings()});
   }
 
   // Not confined, because the confined engine would check the queues of all subscribers.
@@ -165,12 +179,12 @@ class PushService final : public rpc::Service {
                          stored.now, Shift(), response->mutable_subscriber());
       response->set_version(stored.push_version);
     };
-    ReviewAndChange({subscriber}, {.call = call,
-                                   .engine = engine_,
-                                   .queue = request->queue(),
-                                   .edit = edit,
-                                   .fill = fill,
-                                   .warnings = response->mutable_warnings()});
+    ReviewAndChange({.call = call,
+                     .engine = engine_,
+                     .queue = request->queue(),
+                     .edit = edit,
+                     .fill = fill,
+                     .warnings = response->mutable_warnings()});
   }
 
   // Not confined: a removal sends no job anywhere new, so `manage` is enough.
@@ -202,8 +216,10 @@ class PushService final : public rpc::Service {
       if (const SharedPushRow& row = result.queues[0].push; row != nullptr) {
         const absl::StatusOr<PushSettings> settings = DecodePushSettings(row->settings);
         if (!settings.ok()) return call->Finish(FailureOf(settings.status()).ToGrpc());
-        FillPushSettings(request->show_secrets() ? *settings : WithoutPushSecrets(*settings),
-                         result.now, Shift(), response->mutable_settings());
+        const auto hide =
+            MayManagePush(call, request->queue()) ? WithoutPushSecrets : WithSubscriberLabels;
+        FillPushSettings(request->show_secrets() ? *settings : hide(*settings), result.now, Shift(),
+                         response->mutable_settings());
         response->set_version(row->version);
         if (request->show_activity()) {
           return FinishWithActivities(call, result.queues[0], settings->subscribers, result.now,
@@ -227,9 +243,11 @@ class PushService final : public rpc::Service {
             }
           }
           ReadPushBacklog(engine_, queue,
-                          [call, facts, response](const std::optional<PushBacklog>& backlog) {
+                          [call, name = queue.name, facts,
+                           response](const std::optional<PushBacklog>& backlog) {
                             if (backlog.has_value())
                               FillPushProgress(*backlog, facts, response->mutable_progress());
+                            if (!MayManagePush(call, name)) LabelSubscribersOf(response);
                             call->Finish(grpc::Status::OK);
                           });
         });
@@ -305,6 +323,7 @@ class PushService final : public rpc::Service {
                      response->set_queue(report.found.jobs[0].queue);
                      const auto finish = [this, call, response, report](const WorkerFacts& facts) {
                        FillPushStatuses(report, facts, Shift(), response);
+                       if (!MayManagePush(call, response->queue())) LabelSubscribersOf(response);
                        call->Finish(grpc::Status::OK);
                      };
                      const bool is_pending =
@@ -341,44 +360,61 @@ class PushService final : public rpc::Service {
 
   LogDuration Shift() const { return engine_->Info().wall_shift.Now(); }
 
-  void ReviewAndChange(const std::vector<PushSubscriber>& given, const SubscribingCall& change) {
-    review_.Run(change.call, change.queue, given, [this, change](const CallWarnings& of_request) {
-      // An idle work queue has no record, so only its workers reveal it.
-      const auto find_workers = [this, change, of_request](const QueryResult& read) {
-        const auto store = [change, of_request](const WorkerFacts& workers) {
-          ChangeWithWarnings(change, of_request, workers.active);
-        };
-        const bool pushes = !read.queues.empty() && read.queues.front().push != nullptr;
-        pushes ? store({}) : ask_subscribers_(change.queue, store);
-      };
-      AskForWarning(engine_, change.call, QueueQuery{.queue = change.queue, .stale = true},
-                    find_workers);
+  // Each try of the edit is reviewed again, so the guards judge the version that it replaces.
+  void ReviewAndChange(const SubscribingCall& change) {
+    struct Review {
+      CallWarnings warnings;
+      bool needs_workers = false;
+    };
+    const auto review = std::make_shared<Review>();
+    const auto edit = [this, change, review](QueueDraft* draft) -> std::optional<Failure> {
+      const std::optional<PushSettings> before = draft->push;
+      if (std::optional<Failure> failure = change.edit(draft)) return failure;
+      // Only a queue's first subscription has to wait for the other nodes.
+      review->needs_workers = !change.has_listed_workers && DependsOnWorkers(before, *draft);
+      if (review->needs_workers) return FailureOf(OutcomeCode::kQueueChanged);
+      review->warnings = ReviewDraft(change, before, draft);
+      return review->warnings.Rejection();
+    };
+    EditQueue(
+        change.engine, change.queue, ClientOf(change.call), edit,
+        [this, change, review](const std::optional<Failure>& failure, const QueueDraft& stored) {
+          if (review->needs_workers) return AskForWorkersAndChange(change);
+          if (RefusesPushCall(change.call, failure)) return;
+          change.fill(stored);
+          review->warnings.Report(change.warnings);
+          change.call->Finish(grpc::Status::OK);
+        });
+  }
+
+  // An idle work queue has no record, so only its workers reveal it.
+  void AskForWorkersAndChange(const SubscribingCall& change) {
+    ask_subscribers_(change.queue, [this, change](const WorkerFacts& workers) {
+      SubscribingCall informed = change;
+      informed.has_listed_workers = workers.active + workers.gone > 0;
+      ReviewAndChange(informed);
     });
   }
 
-  // Each try of the edit finds its warnings again, so they describe the change that was stored.
-  static void ChangeWithWarnings(const SubscribingCall& change, const CallWarnings& of_request,
-                                 uint32_t workers) {
-    const auto warnings = std::make_shared<CallWarnings>();
-    const auto edit = [change, of_request, workers, warnings](QueueDraft* draft) {
-      const std::optional<PushSettings> before = draft->push;
-      std::optional<Failure> failure = change.edit(draft);
-      if (failure.has_value() || !draft->push.has_value()) return failure;
-      const PushSettings old = before.value_or(PushSettings());
-      NoteSubscriberCreators(old.subscribers, auth::CallerOf(change.call).name(),
-                             &draft->push->subscribers);
-      *warnings = of_request;
-      AddSettingWarnings(RemovalWarnings(old, *draft->push), change.queue, warnings.get());
-      AddSettingWarnings(SharingWarnings(old, *draft->push), change.queue, warnings.get());
-      if (workers > 0) draft->has_had_workers = true;
-      AddSettingWarnings(GuardFormerWorkQueue(before, draft), change.queue, warnings.get());
-      return warnings->Rejection();
+  // Also completes the draft.
+  CallWarnings ReviewDraft(const SubscribingCall& change, const std::optional<PushSettings>& before,
+                           QueueDraft* draft) const {
+    CallWarnings warnings(change.call, engine_->Info().level);
+    if (!draft->push.has_value()) return warnings;
+    const auto add = [&](const SettingWarnings& found) {
+      AddSettingWarnings(found, change.queue, &warnings);
     };
-    Change(change.call, change.engine, change.queue, edit,
-           [change, warnings](const QueueDraft& stored) {
-             change.fill(stored);
-             warnings->Report(change.warnings);
-           });
+    const PushSettings old = before.value_or(PushSettings());
+    PushSettings& after = *draft->push;
+    NoteSubscriberCreators(old.subscribers, auth::CallerOf(change.call).name(), &after.subscribers);
+    add(SubscriberChangeWarnings(change.queue, old, after));
+    for (const PushSubscriber& each : after.subscribers) {
+      if (std::ranges::count(old.subscribers, each.url, &PushSubscriber::url) > 0) continue;
+      add(AddressWarnings(each, allowed_));
+    }
+    draft->has_listed_workers = change.has_listed_workers.value_or(false);
+    add(GuardFormerWorkQueue(before, draft));
+    return warnings;
   }
 
   // `fill` completes the response. The call keeps a confined engine alive until it is finished.
@@ -395,7 +431,7 @@ class PushService final : public rpc::Service {
   }
 
   Engine* const engine_;
-  const SubscriberReview review_;
+  const PushAllowList allowed_;
   const AskSubscribersFn ask_subscribers_;
 };
 

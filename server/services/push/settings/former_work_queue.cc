@@ -1,6 +1,5 @@
 #include "server/services/push/settings/former_work_queue.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/warnings/warning_table.h"
@@ -11,10 +10,8 @@
 namespace holdfast {
 namespace {
 
-constexpr char kUnmatchedAreBuried[] = "Jobs that match no filter will be buried.";
-
-bool MayLeaveJobsUnmatched(const PushSettings& settings) {
-  return !settings.subscribers.empty() && std::ranges::all_of(settings.subscribers, HasFilter);
+bool HasAnySubscriber(const std::optional<PushSettings>& settings) {
+  return settings.has_value() && !settings->subscribers.empty();
 }
 
 // Does nothing if they do not fit.
@@ -33,21 +30,21 @@ SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, 
     if (before.has_value() && labels.erase(kUnmatchedLabel) > 0) SetDraftLabels(labels, draft);
     return {};
   }
-  const PushSettings& after = *draft->push;
-  const bool filters = MayLeaveJobsUnmatched(after);
-  if (before.has_value()) {
-    if (!filters || MayLeaveJobsUnmatched(*before) || !KeepsUnmatchedJobs(draft->options))
-      return {};
-    return {{&kWarnWorkQueueBecomesTopic, kUnmatchedAreBuried}};
+  if (!before.has_value() && (draft->has_had_jobs || draft->has_listed_workers) &&
+      labels.emplace(kUnmatchedLabel, kKeepUnmatched).second) {
+    SetDraftLabels(labels, draft);
   }
-  const bool was_in_use = draft->has_had_jobs || draft->has_had_workers;
-  if (!was_in_use || !labels.emplace(kUnmatchedLabel, kKeepUnmatched).second) return {};
-  SetDraftLabels(labels, draft);
-  if (filters) return {{&kWarnWorkQueueBecomesTopic, kUnmatchedAreBuried}};
-  // A URL for a backlog that nobody works on is simply its first worker.
-  const auto is_url = [](const PushSubscriber& each) { return each.queue.empty(); };
-  if (!draft->has_had_workers && std::ranges::all_of(after.subscribers, is_url)) return {};
-  return {{.kind = &kWarnWorkQueueBecomesTopic}};
+  if (HasAnySubscriber(before) || !HasAnySubscriber(draft->push)) return {};
+  if (draft->has_listed_workers) return {{.kind = &kWarnWorkQueueBecomesTopic}};
+  // The counts of a push queue show the work of its former subscribers.
+  if (before.has_value() || !draft->may_have_had_workers) return {};
+  return {{&kWarnWorkQueueBecomesTopic,
+           "No worker is listed, but the queue has handed out or finished jobs."}};
+}
+
+bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft) {
+  if (!before.has_value()) return draft.push.has_value();
+  return !HasAnySubscriber(before) && HasAnySubscriber(draft.push);
 }
 
 }  // namespace holdfast

@@ -15,8 +15,11 @@
 namespace holdfast {
 
 // The last step of an edit, which found the settings `before`. Adds kUnmatchedLabel if a queue that
-// has had jobs or workers begins to push, and removes it when a queue stops.
+// has had jobs or workers begins to push, and removes it when a queue stops. Returns the guard if
+// the queue gets its first subscriber, and has lately had a worker.
 SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, QueueDraft* draft);
+// False if QueueDraft::has_listed_workers would make no difference to that.
+bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft);
 
 }  // namespace holdfast
 

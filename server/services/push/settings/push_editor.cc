@@ -17,6 +17,7 @@
 #include "server/services/push/http/push_header_rules.h"
 #include "server/services/push/settings/push_secret.h"
 #include "server/services/push/settings/subscriber_secrets.h"
+#include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
@@ -24,6 +25,7 @@ namespace {
 // Each conflict means that another edit has succeeded. So all subscribers can change at once.
 constexpr size_t kQueueEditConflictsMax = 2 * kSubscribersMax;
 constexpr size_t kMatchedNameBytesMax = 256;  // the longest name that an attribute can have
+constexpr LogDuration kRecentWorkerSpan = LogDuration::Seconds(3600);
 
 Violation CheckPushCount(const char* field, size_t count, size_t max) {
   if (count <= max) return nullptr;
@@ -49,6 +51,9 @@ Violation CheckPushTarget(const char* field, const std::string& target, std::str
 Violation CheckPushReceiver(const PushSubscriber& subscriber) {
   if (const absl::StatusOr<PushUrl> url = ParsePushUrl(subscriber.url); !url.ok()) {
     return MakeViolation("url", std::string(url.status().message()));
+  }
+  if (IsSubscriberLabel(subscriber.url)) {
+    return MakeViolation("url", "is a label, whose path is hidden. Give the whole URL");
   }
   if (auto many = CheckPushCount("headers", subscriber.headers.size(), kSubscriberHeadersMax)) {
     return many;
@@ -123,8 +128,11 @@ Violation CheckPushSubscribers(const PushSettings& settings, std::string_view qu
 }
 
 void NotePastUse(const QueueRecord& queue, QueueDraft* draft) {
-  draft->has_had_workers = queue.counts[static_cast<size_t>(JobState::kReserved)] > 0 ||
-                           queue.total_deleted + queue.total_failed + queue.total_timeouts > 0;
+  const bool is_long_idle =
+      queue.idle_since != LogTime() && queue.idle_since + kRecentWorkerSpan < draft->now;
+  draft->may_have_had_workers =
+      queue.counts[static_cast<size_t>(JobState::kReserved)] > 0 ||
+      (!is_long_idle && queue.total_deleted + queue.total_failed + queue.total_timeouts > 0);
   draft->has_had_jobs = queue.total_enqueued > 0 ||
                         std::ranges::any_of(queue.counts, [](uint64_t jobs) { return jobs > 0; });
 }
@@ -347,6 +355,15 @@ PushSettings WithoutPushSecrets(PushSettings settings) {
     for (PushSecret& secret : subscriber.secrets) secret.key.clear();
   }
   for (PushSecret& secret : settings.secrets) secret.key.clear();
+  return settings;
+}
+
+PushSettings WithSubscriberLabels(PushSettings settings) {
+  settings = WithoutPushSecrets(std::move(settings));
+  for (PushSubscriber& subscriber : settings.subscribers) {
+    subscriber.name = SubscriberLabel(subscriber.name);
+    subscriber.url = SubscriberLabel(subscriber.url);
+  }
   return settings;
 }
 

@@ -47,6 +47,8 @@ void NoteSubscriberCreators(const std::vector<PushSubscriber>& before, const std
 
 // The settings without secrets, header values, and the credentials and queries of URLs.
 PushSettings WithoutPushSecrets(PushSettings settings);
+// The same for a reader without the permission manage: names and URLs become labels.
+PushSettings WithSubscriberLabels(PushSettings settings);
 
 // A queue as an edit finds and leaves it.
 struct QueueDraft {
@@ -60,7 +62,9 @@ struct QueueDraft {
   std::optional<PushSettings> push = std::nullopt;
   uint64_t jobs_with_ttl = 0;  // when it was read
   bool has_had_jobs = false;
-  bool has_had_workers = false;  // as far as its counts show
+  // Within the last hour, as far as its counts show. Pollers without a name are never listed.
+  bool may_have_had_workers = false;
+  bool has_listed_workers = false;  // within the last hour; only an edit sets it
 };
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
 // changed in between, it begins again, up to 200 times. Settings without a secret get a random one,

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "base/warnings/warning_table.h"
-#include "server/api/sqs_delay.h"
 #include "server/net/http_client/push_url.h"
 #include "server/services/push/subscriber_label.h"
 
@@ -21,8 +21,6 @@ namespace {
 constexpr size_t kFilterBytesShown = 80;
 // A rejection's message must fit into a gRPC trailer.
 constexpr size_t kRemovalBytesShown = 600;
-// Of subscribers with one target, whose filters may be long.
-constexpr size_t kOverlapComparisonsMax = 1000;
 
 std::string ShownFilterText(const std::string& text) {
   return Printable(text.substr(0, kFilterBytesShown));
@@ -45,16 +43,33 @@ bool HasMatchOperator(std::string_view item) {
   return has_condition || compares || has_wildcard || IsQuotedMatchItem(item);
 }
 
-// The subscribers that take the place of `old`.
-std::vector<const PushSubscriber*> SuccessorsOfSubscriber(const PushSubscriber& old,
-                                                          const PushSettings& after) {
-  std::vector<const PushSubscriber*> found;
+using SubscriberRefs = std::vector<const PushSubscriber*>;
+
+// The subscribers that take the place of `old`. Headers may select a tenant behind a URL, so a
+// subscriber of another name needs the same values.
+SubscriberRefs SuccessorsOfSubscriber(const PushSubscriber& old, const PushSettings& after) {
+  SubscriberRefs found;
   for (const PushSubscriber& each : after.subscribers) {
-    if (each.queue == old.queue && (each.url == old.url || each.name == old.name)) {
-      found.push_back(&each);
-    }
+    const auto differs = [&each](const PushHeader& was) {
+      return std::ranges::any_of(each.headers, [&was](const PushHeader& now) {
+        return absl::EqualsIgnoreCase(now.name, was.name) && now.value != was.value;
+      });
+    };
+    const bool has_target = each.url == old.url && std::ranges::none_of(old.headers, differs);
+    if (each.queue == old.queue && (each.name == old.name || has_target)) found.push_back(&each);
   }
   return found;
+}
+
+std::vector<std::string> HeadersLostBy(const PushSubscriber& old, const PushSubscriber* next) {
+  std::vector<std::string> lost;
+  for (const PushHeader& was : old.headers) {
+    const auto is_same = [&was](const PushHeader& now) {
+      return absl::EqualsIgnoreCase(now.name, was.name);
+    };
+    if (std::ranges::none_of(next->headers, is_same)) lost.push_back(ShownFilterText(was.name));
+  }
+  return lost;
 }
 
 // Describes the jobs that `old` gets and `next` does not, as in "type=paid".
@@ -109,74 +124,81 @@ bool MayPushTo(const PushUrl& url, const PushAllowList& allowed) {
   return url.host == "localhost" ? allows("127.0.0.1") || allows("::1") : allows(url.host);
 }
 
-bool AcceptsAnItemOf(const AttributeCondition& condition, const AttributeCondition& other) {
-  const auto has_prefix = [&condition](const std::string& text) {
-    return std::ranges::any_of(condition.prefixes,
-                               [&text](const std::string& each) { return text.starts_with(each); });
-  };
-  return std::ranges::any_of(other.values, has_prefix) ||
-         std::ranges::any_of(other.prefixes, has_prefix) ||
-         std::ranges::find_first_of(other.values, condition.values) != other.values.end();
-}
+// What a change takes from its subscribers, in words.
+struct SubscriberLosses {
+  std::vector<std::string> removed;
+  std::vector<std::string> narrowed;
+  std::vector<std::string> unfiltered;
+};
 
-// Headers may select a tenant behind a URL.
-bool SubscribersShareTarget(const PushSubscriber& one, const PushSubscriber& other) {
-  return one.queue == other.queue && one.url == other.url && one.headers == other.headers;
-}
-
-// Whether one job can pass both filters.
-bool SubscribersOverlap(const PushSubscriber& one, const PushSubscriber& other) {
-  return std::ranges::all_of(one.match, [&other](const AttributeCondition& ours) {
-    const auto theirs =
-        std::ranges::find(other.match, ours.attribute, &AttributeCondition::attribute);
-    return theirs == other.match.end() || AcceptsAnItemOf(ours, *theirs) ||
-           AcceptsAnItemOf(*theirs, ours);
-  });
-}
-
-bool AlreadyGetsCopies(const PushSubscriber& subscriber, const PushSettings& before) {
-  const auto old = std::ranges::find(before.subscribers, subscriber.name, &PushSubscriber::name);
-  return before.mode == PushMode::kMulticast && old != before.subscribers.end() &&
-         old->queue == subscriber.queue && old->url == subscriber.url &&
-         old->headers == subscriber.headers && old->match == subscriber.match;
-}
-
-SettingWarnings OverlapWarnings(const PushSettings& before, const PushSettings& after) {
-  if (after.mode == PushMode::kUnicast) return {};
-  size_t comparisons = 0;
-  for (const PushSubscriber& changed : after.subscribers) {
-    if (AlreadyGetsCopies(changed, before)) continue;
-    for (const PushSubscriber& other : after.subscribers) {
-      if (&other == &changed || !SubscribersShareTarget(changed, other)) continue;
-      if (++comparisons > kOverlapComparisonsMax) return {};
-      if (!SubscribersOverlap(changed, other)) continue;
-      return {{&kWarnSubscribedTwice,
-               absl::StrCat("The subscriber ", SubscriberLabel(changed.name), " overlaps with ",
-                            SubscriberLabel(other.name), ".")}};
-    }
+void AddLossesOfSubscriber(const PushSubscriber& old, const SubscriberRefs& next,
+                           SubscriberLosses* losses) {
+  const std::string label = SubscriberLabel(old.name);
+  if (next.empty()) {
+    const bool hides_queue = !old.queue.empty() && old.queue != old.name;
+    losses->removed.push_back(hides_queue ? absl::StrCat(label, " (queue ", old.queue, ")")
+                                          : label);
+    return;
   }
-  return {};
+  const auto named = std::ranges::find(next, old.name, &PushSubscriber::name);
+  const auto keeps_jobs = [&old](const PushSubscriber* each) {
+    return MatchesLostBy(old, each).empty();
+  };
+  const auto keeper = std::ranges::find_if(next, keeps_jobs);
+  const PushSubscriber* const closest = named != next.end()    ? *named
+                                        : keeper != next.end() ? *keeper
+                                                               : next.front();
+  for (const std::string& header : HeadersLostBy(old, closest)) {
+    losses->removed.push_back(absl::StrCat("the header ", header, " of ", label));
+  }
+  if (keeper == next.end()) {
+    losses->narrowed.push_back(absl::StrCat(label, " no longer gets jobs with ",
+                                            ListOfRemovals(MatchesLostBy(old, closest), ", ")));
+  } else if (DropsFilterKeys(old, closest)) {
+    losses->unfiltered.push_back(closest->match.empty() ? label : absl::StrCat(label, " in part"));
+  }
 }
 
-// A domain is the last two labels of a host. IP addresses and single labels name no owner. Unicast
-// receivers stand in for each other, and IronMQ's do not verify signatures.
-std::set<std::string> DomainsWithQueueSecret(const PushSettings& settings) {
-  std::set<std::string> domains;
+// Unicast receivers stand in for each other, and IronMQ's do not verify signatures.
+std::set<std::string> HostsWithQueueSecret(const PushSettings& settings) {
+  std::set<std::string> hosts;
   if (settings.secret_per_subscriber || settings.mode == PushMode::kUnicast ||
       !settings.iron_project.empty()) {
-    return domains;
+    return hosts;
   }
   for (const PushSubscriber& each : settings.subscribers) {
-    const absl::StatusOr<PushUrl> url = ParsePushUrl(each.url);
-    if (!url.ok() || PushAddress::Parse(url->host).has_value()) continue;
-    std::string_view host = url->host;
-    if (host.ends_with('.')) host.remove_suffix(1);
-    const size_t last_dot = host.rfind('.');
-    if (last_dot == std::string_view::npos) continue;
-    const size_t dot = host.substr(0, last_dot).rfind('.');
-    domains.emplace(dot == std::string_view::npos ? host : host.substr(dot + 1));
+    if (const absl::StatusOr<PushUrl> url = ParsePushUrl(each.url); url.ok())
+      hosts.insert(url->host);
   }
-  return domains;
+  return hosts;
+}
+
+SettingWarnings SharedSecretWarnings(const PushSettings& before, const PushSettings& after) {
+  const std::set<std::string> hosts = HostsWithQueueSecret(after);
+  if (hosts.size() < 2 || std::ranges::includes(HostsWithQueueSecret(before), hosts)) return {};
+  return {{&kWarnSecretShared, absl::StrCat("The queue would push to ", *hosts.begin(), " and ",
+                                            *hosts.rbegin(), ".")}};
+}
+
+// The subscriber without the values and prefixes that its name or its target already had.
+PushSubscriber WithNewMatchItems(PushSubscriber subscriber, const PushSettings& before) {
+  const auto erase = [](const std::vector<std::string>& known, std::vector<std::string>* items) {
+    std::erase_if(*items,
+                  [&](const std::string& item) { return std::ranges::count(known, item) > 0; });
+  };
+  for (const PushSubscriber& old : before.subscribers) {
+    if (old.queue != subscriber.queue ||
+        (old.name != subscriber.name && old.url != subscriber.url)) {
+      continue;
+    }
+    for (AttributeCondition& now : subscriber.match) {
+      const auto was = std::ranges::find(old.match, now.attribute, &AttributeCondition::attribute);
+      if (was == old.match.end()) continue;
+      erase(was->values, &now.values);
+      erase(was->prefixes, &now.prefixes);
+    }
+  }
+  return subscriber;
 }
 
 }  // namespace
@@ -198,27 +220,11 @@ SettingWarnings FilterWarnings(const PushSubscriber& subscriber) {
 }
 
 SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after) {
-  std::vector<std::string> removed;
-  std::vector<std::string> narrowed;
-  std::vector<std::string> unfiltered;
+  SubscriberLosses losses;
   for (const PushSubscriber& old : before.subscribers) {
-    const std::string label = SubscriberLabel(old.name);
-    const std::vector<const PushSubscriber*> next = SuccessorsOfSubscriber(old, after);
-    const auto loses = [&old](const PushSubscriber* each) {
-      return !MatchesLostBy(old, each).empty();
-    };
-    const auto named = std::ranges::find(next, old.name, &PushSubscriber::name);
-    if (next.empty()) {
-      const bool hides_queue = !old.queue.empty() && old.queue != old.name;
-      removed.push_back(hides_queue ? absl::StrCat(label, " (queue ", old.queue, ")") : label);
-    } else if (std::ranges::all_of(next, loses)) {
-      const PushSubscriber* const closest = named == next.end() ? next.front() : *named;
-      narrowed.push_back(absl::StrCat(label, " no longer gets jobs with ",
-                                      ListOfRemovals(MatchesLostBy(old, closest), ", ")));
-    } else if (named != next.end() && DropsFilterKeys(old, *named)) {
-      unfiltered.push_back((*named)->match.empty() ? label : absl::StrCat(label, " in part"));
-    }
+    AddLossesOfSubscriber(old, SuccessorsOfSubscriber(old, after), &losses);
   }
+  const auto& [removed, narrowed, unfiltered] = losses;
   SettingWarnings found;
   if (!removed.empty()) {
     found.push_back({&kWarnSubscriberRemoved,
@@ -235,16 +241,6 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
   return found;
 }
 
-SettingWarnings SharingWarnings(const PushSettings& before, const PushSettings& after) {
-  SettingWarnings found = OverlapWarnings(before, after);
-  const std::set<std::string> domains = DomainsWithQueueSecret(after);
-  if (domains.size() > 1 && !std::ranges::includes(DomainsWithQueueSecret(before), domains)) {
-    found.push_back({&kWarnSecretShared, absl::StrCat("The queue pushes to ", *domains.begin(),
-                                                      " and ", *domains.rbegin(), ".")});
-  }
-  return found;
-}
-
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed) {
   const absl::StatusOr<PushUrl> url = ParsePushUrl(subscriber.url);
   if (!url.ok() || MayPushTo(*url, allowed)) return {};
@@ -252,15 +248,26 @@ SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllo
 }
 
 SettingWarnings CopyWarnings(std::string_view topic, const QueueRecord& subscriber) {
-  const bool delays = SqsDelaySecondsOf(subscriber.options) > 0;
-  // A FIFO topic has dropped the duplicates already.
-  const bool deduplicates =
-      !topic.ends_with(".fifo") &&
-      subscriber.options.labels.Find("holdfast:sqs:ContentBasedDeduplication") == "true";
-  if (!delays && !deduplicates) return {};
-  return {{&kWarnCopyIgnoresSqsSettings,
-           absl::StrCat("The queue ", subscriber.name, " has ",
-                        delays ? "DelaySeconds." : "ContentBasedDeduplication.")}};
+  if (!subscriber.name.ends_with(".fifo") || topic.ends_with(".fifo")) return {};
+  return {{&kWarnCopyIgnoresSqsSettings, absl::StrCat("The subscriber is ", subscriber.name, ".")}};
+}
+
+SettingWarnings SubscriberChangeWarnings(std::string_view topic, const PushSettings& before,
+                                         const PushSettings& after) {
+  if (before == after) return {};
+  SettingWarnings found = RemovalWarnings(before, after);
+  const auto add = [&found](const SettingWarnings& more) {
+    found.insert(found.end(), more.begin(), more.end());
+  };
+  for (const PushSubscriber& each : after.subscribers) {
+    add(FilterWarnings(WithNewMatchItems(each, before)));
+    if (std::ranges::count(before.subscribers, each.queue, &PushSubscriber::queue) > 0) continue;
+    QueueRecord queue;
+    queue.name = each.queue;
+    add(CopyWarnings(topic, queue));
+  }
+  add(SharedSecretWarnings(before, after));
+  return found;
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
-// The rules that warn of a subscriber. A detail has no part of a URL but its host and port, so it
-// shows a subscriber's label instead of its name.
+// The guards and warnings about subscribers. A detail has no part of a URL but its host and port,
+// so it shows a subscriber's label instead of its name.
 //
 // Thread-safety: functions without state.
 
@@ -17,15 +17,17 @@ namespace holdfast {
 
 // A filter in the syntax of other tools: type=refund.*, amount>=100, type="paid".
 SettingWarnings FilterWarnings(const PushSubscriber& subscriber);
-// Names the subscribers and the filter values that a change removes. A subscriber stays if it only
-// gets another name, or another URL.
+// Names the subscribers, headers and filter values that a change removes. A subscriber stays if it
+// only gets another name, or another URL under its name.
 SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after);
-// Finds subscribers that begin to share a target, or a secret across domains.
-SettingWarnings SharingWarnings(const PushSettings& before, const PushSettings& after);
 // Judges only IP addresses and "localhost". It resolves no name.
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed);
 // For a queue that subscribes to `topic`.
 SettingWarnings CopyWarnings(std::string_view topic, const QueueRecord& subscriber);
+
+// All guards of a change but that of former_work_queue.h. Only the parts that differ are judged.
+SettingWarnings SubscriberChangeWarnings(std::string_view topic, const PushSettings& before,
+                                         const PushSettings& after);
 
 }  // namespace holdfast
 

@@ -1,4 +1,4 @@
-#include "server/api/sqs_delay.h"
+#include "server/engine/codec/sqs_delay.h"
 
 #include <charconv>
 #include <string_view>

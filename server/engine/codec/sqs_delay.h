@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_API_SQS_DELAY_H_
-#define HOLDFAST_SERVER_API_SQS_DELAY_H_
+#ifndef HOLDFAST_SERVER_ENGINE_CODEC_SQS_DELAY_H_
+#define HOLDFAST_SERVER_ENGINE_CODEC_SQS_DELAY_H_
 
 #include <cstdint>
 
@@ -18,4 +18,4 @@ int64_t SqsDelaySecondsOf(const QueueOptions& options);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_API_SQS_DELAY_H_
+#endif  // HOLDFAST_SERVER_ENGINE_CODEC_SQS_DELAY_H_
