@@ -3,6 +3,7 @@ package holdfast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -23,6 +24,8 @@ type attempt struct {
 	place *place // Nil for a job without a group.
 	tail  logTail
 	flow  workflow
+
+	ranUncancelled bool // The handler ended before ctx did.
 }
 
 // newAttempt starts to renew the job's lease. The caller must end the attempt with finish.
@@ -101,6 +104,8 @@ func growStack(index int) byte {
 
 func (a *attempt) leaveSlot(verdict Verdict) {
 	a.slots.release(true)
+	// An implied Done comes only from a handler that was not cancelled.
+	a.ranUncancelled = verdict.outcome == Done && verdict.implied || a.ctx.Err() == nil
 	output := a.job.end()
 	verdict, request := a.flow.overrule(a.storeLastRows(verdict))
 	// OnOutcome may block, so it needs a goroutine for each job.
@@ -129,6 +134,9 @@ func (a *attempt) waitInLine(ahead *place) bool {
 
 func (a *attempt) run(ctx context.Context) error {
 	a.job.supervised, a.job.attempt = ctx, a
+	if err := a.w.errorIfSpent(a.lease.job); err != nil {
+		return err
+	}
 	if err := a.loadSteps(ctx); err != nil {
 		return err
 	}
@@ -144,7 +152,7 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 }
 
 func (a *attempt) send(verdict Verdict, request *pb.CompleteRequest, output output) Verdict {
-	if verdict.outcome == Done && a.endedEarly() == nil {
+	if verdict.outcome == Done && a.mayFinish() {
 		a.job.isDone.Store(true)
 		verdict, request = a.complete(verdict, output, request), nil
 		if verdict.outcome == Done {
@@ -187,7 +195,7 @@ func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verd
 		report.Stack = a.tail.appendTo(report.Stack)
 	}
 	if withResets != nil {
-		withResets.Failure = report
+		withResets.Failure, withResets.AttemptsExhausted = report, verdict.exhausted
 		switch sent := a.completeWorkflow("the job's resets", verdict, withResets); {
 		case sent.outcome == Failed:
 			a.warn("a kick will not repeat the failed calls", "error", sent.cause)
@@ -212,6 +220,13 @@ func (a *attempt) endedEarly() error {
 		return *cause
 	}
 	return nil
+}
+
+// mayFinish is true even after the lease, because the server accepts finished work until it hands
+// the job out again.
+func (a *attempt) mayFinish() bool {
+	cause := a.endedEarly()
+	return cause == nil || a.ranUncancelled && errors.Is(cause, ErrLeaseLost)
 }
 
 // complete returns Done, Lost, Suspended, or a verdict that the caller must still send. check is

@@ -3,35 +3,38 @@ package holdfast
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
-	"holdfast.example/holdfast/internal/warnings"
 )
 
-// applyBackoff applies the worker's MaxAttempts and Backoff to a failure, unless a policy of the
-// server comes first.
+// applyBackoff applies the worker's MaxAttempts and Backoff to a failure. Of these and the queue's
+// policy, the lower limit and the longer wait count.
 func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 	queue, err := w.queues.get(w.running, job.Queue)
-	if errors.Is(err, ErrUnavailable) && w.options.choosesRetries() { // A guess could ignore them.
+	if errors.Is(err, ErrUnavailable) && w.options.choosesRetries() { // The wait depends on it.
 		queue, err = w.queues.await(w.taking, job.Queue, settlePatience)
 	}
-	if serverDecides(w, queue, err) {
-		w.warnOfIgnoredRetries(queue)
+	limits, hasPolicy := limitsOf(w, queue, err), serverDecides(w, queue, err)
+	switch {
+	case attemptLimits{queue: limits.queue}.isLast(job):
+		return verdict
+	case limits.isLast(job):
+		return Verdict{outcome: Buried, cause: verdict.cause, exhausted: true}
+	case verdict.delay != nil, hasPolicy && w.options.Backoff == nil:
 		return verdict
 	}
+	delay := w.ownWait(job)
+	if hasPolicy && delay <= serversWait(queue.GetRetryPolicy(), job) {
+		return verdict
+	}
+	return verdict.After(delay)
+}
+
+func (w *Worker) ownWait(job *pb.Job) time.Duration {
 	failures := int(job.Failures) + 1
-	if failures >= cmp.Or(w.options.MaxAttempts, defaultMaxAttempts) {
-		if target := queue.GetDeadLetterQueue(); target != "" {
-			w.client.warn(job.Queue, newWarning(warnings.WorkerSkipsDeadLetters,
-				"The dead letter queue is %s.", target))
-		}
-		return Bury(verdict.cause)
-	}
-	if verdict.delay != nil {
-		return verdict
-	}
 	delay := jitter(defaultBackoff(failures))
 	if w.options.Backoff != nil {
 		if err := catch(func() error { delay = w.options.Backoff(failures); return nil }); err != nil {
@@ -39,7 +42,15 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 		}
 		w.client.warn(job.Queue, missingUnit("Backoff", delay))
 	}
-	return verdict.After(delay)
+	return delay
+}
+
+// errorIfSpent fails a job that must not start, as happens when its last attempt ended a worker.
+func (w *Worker) errorIfSpent(job *pb.Job) error {
+	if limit := int64(w.options.MaxAttempts); limit == 0 || int64(job.Failures) < limit {
+		return nil
+	}
+	return fmt.Errorf("it has used up its attempts, with %d failures", job.Failures)
 }
 
 func (o *WorkerOptions) choosesRetries() bool { return o.MaxAttempts != 0 || o.Backoff != nil }
@@ -49,9 +60,11 @@ type attemptLimits struct{ queue, own int64 }
 
 // limitsOf takes the queue, or the error of reading it.
 func limitsOf(w *Worker, queue *pb.Queue, err error) attemptLimits {
-	limits := attemptLimits{queue: int64(queue.GetRetryPolicy().GetMaxAttempts())}
+	limits := attemptLimits{
+		queue: int64(queue.GetRetryPolicy().GetMaxAttempts()), own: int64(w.options.MaxAttempts),
+	}
 	if !serverDecides(w, queue, err) {
-		limits.own = int64(cmp.Or(w.options.MaxAttempts, defaultMaxAttempts))
+		limits.own = cmp.Or(limits.own, defaultMaxAttempts)
 	}
 	return limits
 }
@@ -68,15 +81,16 @@ func defaultBackoff(failures int) time.Duration {
 	return min(firstBackoff<<min(failures-1, 20), longestBackoff)
 }
 
-// longestWait returns the server's backoff after the job's next failure, with the most jitter.
-func longestWait(policy *pb.RetryPolicy, job *pb.Job) time.Duration {
+// serversWait returns the server's backoff after the job's next failure, without jitter.
+func serversWait(policy *pb.RetryPolicy, job *pb.Job) time.Duration {
 	factor := float64(cmp.Or(policy.GetMultiplierPercent(), 200)) / 100
 	most := float64(cmp.Or(policy.GetBackoffMax().AsDuration(), longestBackoff))
 	growth := min(math.Pow(factor, float64(job.Failures)), most)
-	return time.Duration(min(float64(policy.GetBackoffMin().AsDuration())*growth, most)) * 5 / 4
+	return time.Duration(min(float64(policy.GetBackoffMin().AsDuration())*growth, most))
 }
 
-// serverDecides takes the queue, or the error of reading it.
+// serverDecides reports whether the server's policy replaces the settings that the program has not
+// chosen. It takes the queue, or the error of reading it.
 func serverDecides(w *Worker, queue *pb.Queue, err error) bool {
 	chosen := w.options.choosesRetries()
 	if err != nil {

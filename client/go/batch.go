@@ -26,8 +26,11 @@ type BatchOptions struct {
 	OnEnd     *FollowUp     // Added in any case.
 	Keep      time.Duration // How long the batch can be read after its end. 0: one day.
 
-	// Strict makes the batch succeed exactly if all the work that was added is done. It adopts the
-	// earlier job of a duplicate, and counts kicked jobs again. Requires feature level 7.
+	// Strict makes a cancel also delete the batch's buried jobs, and those that it has adopted.
+	//
+	// A batch succeeds exactly if all the work that was added is done. It adopts the earlier job of
+	// a duplicate, and counts kicked jobs again. Below feature level 10, only a strict batch does
+	// this. Requires feature level 7.
 	Strict bool
 }
 
@@ -68,8 +71,8 @@ func (c *Client) followUp(ctx context.Context, f *FollowUp) (*pb.FollowUp, error
 }
 
 // Add adds jobs to the batch, with the results of [Client.EnqueueMany]. After Close it returns
-// [ErrInvalid]. In a strict batch, a duplicate of a job in another batch is an error with the
-// reason JOB_IN_OTHER_BATCH.
+// [ErrInvalid]. A duplicate of a job in another batch is an error with the reason
+// JOB_IN_OTHER_BATCH; see [BatchOptions].
 func (b *Batch) Add(
 	ctx context.Context, items []Item, options ...JobOption,
 ) (results []Enqueued, err error) {
@@ -93,8 +96,7 @@ func (b *Batch) Add(
 	return results, err
 }
 
-// Duplicates returns how many jobs of this value's adds had a dedup key that was taken. Only a
-// strict batch waits for the earlier jobs.
+// Duplicates returns how many jobs of this value's adds had a dedup key that was taken.
 func (b *Batch) Duplicates() int { return int(b.duplicates.Load()) }
 
 // Close lets the batch end when its jobs have ended. After a failed add it returns

@@ -118,10 +118,7 @@ func (c *Client) Invoke(
 func (c *Client) NewStream(
 	ctx context.Context, kind *grpc.StreamDesc, method string, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	if method == pb.Holdfast_EnqueueStream_FullMethodName { // A Work stream may be a reconnection.
-		ctx = c.askToReject(ctx)
-	}
-	stream, err := c.cluster.pick("").conn.NewStream(ctx, kind, method, options...)
+	stream, err := c.cluster.pick("").conn.NewStream(c.withPolicy(ctx), kind, method, options...)
 	if err != nil {
 		return nil, err
 	}

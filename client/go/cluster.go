@@ -98,7 +98,7 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 	}
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(c.timeout+call.wait))
 	defer cancel()
-	failure := c.retry(c.askToReject(ctx), call, begin)
+	failure := c.retry(c.withPolicy(ctx), call, begin)
 	if failure == nil {
 		c.takeWarnings(ctx, call.response)
 		return nil

@@ -51,7 +51,7 @@ func (c *Client) Enqueue(
 		return Enqueued{Err: err}, err
 	}
 	noteEnqueue(ctx, queue, spec)
-	if c.policy.HeaderValue() != "" { // The server would reject a shared call as a whole.
+	if c.policy.RejectsCalls() { // The server would reject a shared call as a whole.
 		result := c.sendShared(ctx, queue, []*pb.JobSpec{spec})[0]
 		return result.Enqueued, result.Err
 	}

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"maps"
 	"errors"
 	"sync"
 	"time"
@@ -10,7 +11,6 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/duplex"
-	"holdfast.example/holdfast/internal/warnings"
 )
 
 const (
@@ -99,9 +99,7 @@ func openEnqueueStream(ctx context.Context, n *node) (_ *duplex.Stream, err erro
 			return nil, err
 		}
 	}
-	if codes := n.settings.policy.HeaderValue(); codes != "" {
-		target.Metadata[warnings.Header] = codes
-	}
+	maps.Copy(target.Metadata, n.settings.policy.Headers())
 	stream, err := duplex.Open(ctx, target)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"context"
-	"math"
 	"runtime"
 	"slices"
 	"time"
@@ -81,8 +80,6 @@ type feed struct {
 	subscribe *pb.Subscribe
 	follows   string  // The queue whose leader the stream follows. Empty: none.
 	links     []*link // Those that may still be open.
-
-	hasSubscribed bool // From then on, no warning is rejected.
 }
 
 func newFeed(w *Worker, intake intake, queues ...string) *feed {
@@ -94,12 +91,6 @@ func newFeed(w *Worker, intake intake, queues ...string) *feed {
 		},
 	}}
 	_, f.subscribe.KnowsWaits = intake.(singleJobs)
-	if limit := int64(w.options.MaxAttempts); limit > 0 {
-		f.subscribe.MaxAttempts = map[string]uint32{}
-		for _, queue := range queues {
-			f.subscribe.MaxAttempts[queue] = uint32(min(limit, math.MaxUint32))
-		}
-	}
 	if w.options.ReleaseOnDisconnect { // Moving this stream would release the running jobs.
 		f.subscribe.OnDisconnect = pb.OnDisconnect_ON_DISCONNECT_RELEASE
 		return f
@@ -117,7 +108,6 @@ func (f *feed) run() error {
 		n := f.cluster.pick(f.follows)
 		l, err := openLink(f, n)
 		if err == nil {
-			f.hasSubscribed = true
 			if failures > 0 {
 				f.cluster.log().Info("holdfast: the worker is connected", "node", n.address)
 			}

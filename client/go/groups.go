@@ -19,7 +19,7 @@ import (
 const (
 	// Unlimited exempts the group from its queue's limit.
 	Unlimited = math.MinInt32 + 1
-	// NoLimit is like Unlimited, but gets the warning zero_is_unlimited, because it is a plain 0.
+	// NoLimit is like Unlimited, but meets the guard zero_is_unlimited, because it is a plain 0.
 	NoLimit = 0
 	// Inherit removes the group's override, so that its queue's limit applies again.
 	Inherit = math.MinInt32

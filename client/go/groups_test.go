@@ -41,8 +41,8 @@ func TestGroupOverridesChangeOneAtATime(t *testing.T) {
 	equal(t, must(f.hf.ResumeGroup(f.ctx, "q", "paid")).Overrides.GetMaxReserved(), 3)
 	equal(t, reserve(), 3)
 
-	got = update(holdfast.GroupMaxReserved(holdfast.NoLimit),
-		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.NoLimit}))
+	got = update(holdfast.GroupMaxReserved(holdfast.Unlimited),
+		holdfast.GroupMaxRate(holdfast.Rate{Jobs: holdfast.Unlimited}))
 	equal(t, got.MaxReserved, proto.Uint64(0))
 	equal(t, got.MaxRate != nil && got.MaxRate.Jobs == 0, true)
 	equal(t, reserve(), 2)

@@ -43,6 +43,9 @@ func newJobsCall(c *collector, jobs []*collectedJob, ordered bool) *jobsCall {
 func (call *jobsCall) execute(slot ticket) {
 	c := call.c
 	shared := call.supervise()
+	for _, job := range slices.Concat(call.runs...) {
+		job.ranUncancelled = job.ctx.Err() == nil
+	}
 	if !call.isHarmless(shared) {
 		c.isolation.callFailed()
 	} else if shared.outcome == Done && call.runs[0][0].lease.job.Failures > 0 {
@@ -89,6 +92,10 @@ func (call *jobsCall) supervise() Verdict {
 func (call *jobsCall) run(ctx context.Context) error {
 	for _, job := range call.jobs {
 		job.supervised = ctx
+	}
+	// Such a job never shares a call.
+	if err := call.c.w.errorIfSpent(call.runs[0][0].lease.job); err != nil {
+		return err
 	}
 	return catch(func() error { return call.c.handle(ctx, call) }) // A hook may panic.
 }
@@ -166,7 +173,7 @@ func (call *jobsCall) failTogether(run []*collectedJob, shared Verdict) bool {
 // mayExpireAfter reports whether the job's ttl may end before the retry.
 func (job *collectedJob) mayExpireAfter(failure Verdict, policy *pb.RetryPolicy) bool {
 	message := job.lease.job
-	delay := longestWait(policy, message)
+	delay := serversWait(policy, message) * 5 / 4 // With the most jitter.
 	if failure.delay != nil {
 		delay = failure.delay.AsDuration()
 	}

@@ -40,9 +40,6 @@ func openLink(f *feed, n *node) (*link, error) {
 		w: w, intake: f.intake, node: n, draining: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	ctx := askForHint(context.Background(), follows)
-	if !f.hasSubscribed {
-		ctx = w.client.askToReject(ctx)
-	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	if watch := n.conn.watch; watch != nil {
 		context.AfterFunc(l.ctx, watch.follow(l.leaveHungAddress))

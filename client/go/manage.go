@@ -83,7 +83,7 @@ func (c *Client) cancel(ctx context.Context, request *pb.DeleteJobsRequest) erro
 }
 
 // UpdateRetryPolicy reads the policy that a queue follows, lets change edit it, and saves it as
-// the queue's own. The UpdateQueue call, in contrast, resets the parts that you leave out.
+// the queue's own. The UpdateQueue call, in contrast, resets a limit that you leave out.
 func (c *Client) UpdateRetryPolicy(
 	ctx context.Context, queue string, change func(*pb.RetryPolicy),
 ) error {

@@ -8,6 +8,7 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/limits"
+	"holdfast.example/holdfast/internal/warnings"
 )
 
 // QueueInfo describes a queue. Its counts are exact, and all from the same moment.
@@ -100,27 +101,31 @@ func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 	return err
 }
 
-// Kick makes up to maxJobs buried jobs ready, or delayed ones if none is buried. It returns their
-// number, also with an error. To select jobs by a filter, use [Client.RetryJobs].
+// Kick makes up to maxJobs buried jobs ready. It returns their number, also with an error. A job
+// stays buried if an unfinished one has its dedup key; see the guard kick_doubles_job. To select
+// jobs by a filter, use [Client.RetryJobs].
 func (c *Client) Kick(ctx context.Context, queue string, maxJobs int) (int, error) {
-	if maxJobs < 1 {
-		return 0, invalid("max_jobs", "is %d, but must be at least 1", maxJobs)
-	}
-	// The server would choose for each part, and go on with delayed jobs after the buried ones.
-	kicked, err := c.kickFrom(ctx, queue, maxJobs, pb.KickFrom_KICK_FROM_BURIED)
-	if kicked > 0 || err != nil {
-		return kicked, err
-	}
+	return c.kickFrom(ctx, queue, maxJobs, pb.KickFrom_KICK_FROM_BURIED)
+}
+
+// KickDelayed is like [Client.Kick], but takes delayed jobs.
+func (c *Client) KickDelayed(ctx context.Context, queue string, maxJobs int) (int, error) {
 	return c.kickFrom(ctx, queue, maxJobs, pb.KickFrom_KICK_FROM_DELAYED)
 }
 
 func (c *Client) kickFrom(
 	ctx context.Context, queue string, maxJobs int, from pb.KickFrom,
 ) (kicked int, _ error) {
+	if maxJobs < 1 {
+		return 0, invalid("max_jobs", "is %d, but must be at least 1", maxJobs)
+	}
 	for {
 		part := min(maxJobs-kicked, limits.ItemsMax) // The most for a call with a request id.
 		request := &pb.KickRequest{Queue: queue, MaxJobs: uint32(part), From: from}
 		response, err := c.API().Kick(ctx, request)
+		if skipped := response.GetSkippedDoubles(); skipped > 0 {
+			c.warn(queue, newWarning(warnings.KickDoublesJob, "Jobs that stay buried: %d.", skipped))
+		}
 		done := int(response.GetKickedJobs())
 		if kicked += done; err != nil || done < part || kicked == maxJobs {
 			return kicked, err

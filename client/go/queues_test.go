@@ -113,8 +113,9 @@ func TestKickPurgeAndDeleteCountTheirJobs(t *testing.T) {
 	f.addCopies(3, holdfast.Delay(time.Hour))
 	is(t, errorOf(f.hf.Kick(f.ctx, "q", 0)), holdfast.ErrInvalid)
 	equal(t, must(f.hf.Kick(f.ctx, "q", 1)), 1)
-	equal(t, must(f.hf.Kick(f.ctx, "q", math.MaxInt)), 2000) // The delayed jobs stay.
-	equal(t, must(f.hf.Kick(f.ctx, "q", 1)), 1)
+	equal(t, must(f.hf.Kick(f.ctx, "q", math.MaxInt)), 2000)
+	equal(t, must(f.hf.Kick(f.ctx, "q", 1)), 0) // The delayed jobs stay.
+	equal(t, must(f.hf.KickDelayed(f.ctx, "q", 1)), 1)
 
 	is(t, errorOf(f.hf.PurgeQueue(f.ctx, "q", "")), holdfast.ErrInvalid)
 	equal(t, must(f.hf.PurgeQueue(f.ctx, "q", holdfast.StateDelayed)), 2)

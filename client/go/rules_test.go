@@ -44,7 +44,7 @@ func TestSharedRetryRules(t *testing.T) {
 			BackoffMin: durationpb.New(c.seconds(0)), BackoffMax: durationpb.New(c.seconds(1)),
 			MultiplierPercent: c.number(2),
 		}
-		return longestWait(policy, &pb.Job{Failures: c.number(3)}), c.seconds(4) * 5 / 4
+		return serversWait(policy, &pb.Job{Failures: c.number(3)}), c.seconds(4)
 	})
 	forCases(t, "retries.txt", "own", func(c ruleCase) (got, want time.Duration) {
 		return defaultBackoff(int(c.number(0)) + 1), c.seconds(1)

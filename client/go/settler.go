@@ -155,7 +155,9 @@ func (s *settler) sendComplete(job *pb.Job, request *pb.CompleteRequest) leaseAn
 // giveBack buries, fails or snoozes a job.
 func (s *settler) giveBack(job *pb.Job, verdict Verdict, report *pb.FailureReport) error {
 	if verdict.outcome == Buried {
-		request := &pb.BuryRequest{Leases: leasesOf(job), Failure: report}
+		request := &pb.BuryRequest{
+			Leases: leasesOf(job), Failure: report, AttemptsExhausted: verdict.exhausted,
+		}
 		return s.settle(pb.Holdfast_Bury_FullMethodName, request, &pb.BuryResponse{}, job)[0].err
 	}
 	request := &pb.ReleaseRequest{

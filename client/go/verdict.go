@@ -35,7 +35,7 @@ const (
 )
 
 // A Verdict is an error with which a handler decides what happens to its job. It may be wrapped.
-// It counts even after the handler's context has ended.
+// It counts even after the handler's context has ended, unless the lease is lost.
 //
 // In a joined error, an ordinary error wins over all verdicts. Then come Bury, Retry, Snooze and
 // Skip, in that order.
@@ -45,6 +45,7 @@ type Verdict struct {
 	delay                *durationpb.Duration // Nil: as the retry policy says.
 	holdQueue, holdGroup time.Duration
 	implied              bool // The handler has returned nil or an ordinary error.
+	exhausted bool // The worker's limit has buried the job, so it can become a dead letter.
 	settled              bool // The server has applied it.
 }
 

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"holdfast.example/holdfast/internal/warnings"
@@ -15,7 +16,7 @@ const (
 	// WarningsWarn makes the call, and logs each code once for each queue.
 	WarningsWarn WarningMode = "warn"
 	// WarningsError fails the call with [ErrWarningRejected] before it changes anything. It is meant
-	// for tests and scripts. The end of a job and a worker's reconnection still only log.
+	// for tests and scripts. The end of a job still only logs.
 	WarningsError WarningMode = "error"
 )
 
@@ -32,6 +33,13 @@ func WithSilenceWarnings(codes ...string) ClientOption {
 	return func(s *settings) error { s.silenced = append(s.silenced, entry); return nil }
 }
 
+// WithAccept names guards that must not reject a call, in place of those in HOLDFAST_ACCEPT. It
+// ignores unknown codes.
+func WithAccept(codes ...string) ClientOption {
+	entry := strings.Join(codes, ",")
+	return func(s *settings) error { s.accepted = append(s.accepted, entry); return nil }
+}
+
 // readPolicy completes the options from the environment. It returns a policy even with an error.
 func (s *settings) readPolicy() (_ *warnings.Policy, err error) {
 	name, text, silenced := "warnings", strings.TrimSpace(string(s.warningMode)), s.silenced
@@ -41,11 +49,15 @@ func (s *settings) readPolicy() (_ *warnings.Policy, err error) {
 	if silenced == nil {
 		silenced = []string{variable("HOLDFAST_SILENCE_WARNINGS")}
 	}
+	accepted := s.accepted
+	if accepted == nil {
+		accepted = []string{variable("HOLDFAST_ACCEPT")}
+	}
 	mode := cmp.Or(WarningMode(strings.ToLower(text)), WarningsWarn)
 	if mode != WarningsWarn && mode != WarningsError {
 		err = invalid(name, "is %.20q, but must be warn or error", text)
 	}
-	return warnings.NewPolicy(mode == WarningsError, silenced), err
+	return warnings.NewPolicy(mode == WarningsError, slices.Concat(silenced, accepted)), err
 }
 
 // currentPolicy also serves the offline client, which has no constructor to read the environment.

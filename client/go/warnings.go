@@ -59,10 +59,14 @@ func (s *settings) warnOrReject(ctx context.Context, queue string, found *warnin
 	if err != nil {
 		return err
 	}
-	if code := found.kind.Code; policy.Rejects(found.kind) && !warnings.IsTolerant(ctx) {
+	code, message, isGuarded := found.kind.Code, found.message, policy.Guards(found.kind)
+	if isGuarded {
+		message += " To go ahead anyway, give " + code + " to holdfast.WithAccept."
+	}
+	if (isGuarded || policy.Rejects(found.kind)) && !warnings.IsTolerant(ctx) {
 		return &Error{
 			Code: codes.FailedPrecondition, Reason: warningRejected, Warning: code,
-			Message: warnings.Format(code, queue, found.message),
+			Message: warnings.Format(code, queue, message),
 		}
 	}
 	s.warn(queue, found)
@@ -78,12 +82,14 @@ func (s *settings) logWarning(code, queue, message string) {
 	}
 }
 
-// askToReject adds the header with the codes that the server should reject.
-func (s *settings) askToReject(ctx context.Context) context.Context {
-	if s.policy.HeaderValue() == "" || warnings.IsTolerant(ctx) {
-		return ctx
+// withPolicy adds the headers with the codes that the server should reject or let pass.
+func (s *settings) withPolicy(ctx context.Context) context.Context {
+	if headers := s.policy.Headers(); len(headers) > 0 && !warnings.IsTolerant(ctx) {
+		for name, codes := range headers {
+			ctx = metadata.AppendToOutgoingContext(ctx, name, codes)
+		}
 	}
-	return metadata.AppendToOutgoingContext(ctx, warnings.Header, s.policy.HeaderValue())
+	return ctx
 }
 
 // takeWarnings logs the warnings of a response. It removes them from values that users compare or

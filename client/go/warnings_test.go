@@ -62,7 +62,7 @@ func TestWarningOptionsOverrideTheEnvironment(t *testing.T) {
 }
 
 func TestServerRejectsOnlyTheGuiltyOfConcurrentEnqueues(t *testing.T) {
-	f, _ := start(t).logged(strict)
+	f, _ := start(t).logged()
 	var callers sync.WaitGroup
 	for range 50 {
 		callers.Go(func() {
@@ -78,7 +78,7 @@ func TestServerRejectsOnlyTheGuiltyOfConcurrentEnqueues(t *testing.T) {
 	equal(t, f.queue().Counts.TotalEnqueued, 50)
 }
 
-func TestServerWarnsOnAUsersOwnStream(t *testing.T) {
+func TestGuardAppliesOnAUsersOwnStream(t *testing.T) {
 	send := func(f fixture) error {
 		stream := must(f.hf.API().EnqueueStream(f.ctx))
 		jobs := []*pb.JobSpec{must(holdfast.NewJobSpec(1, beyondTTL...))}
@@ -89,36 +89,49 @@ func TestServerWarnsOnAUsersOwnStream(t *testing.T) {
 			}
 		}
 	}
-	f, log := start(t).logged()
+	f, log := start(t).logged(holdfast.WithAccept("delay_beyond_ttl"))
 	is(t, send(f), nil)
-	equal(t, log.count("[delay_beyond_ttl]"), 1)
-	f, _ = f.logged(strict)
+	equal(t, log.count("WARN"), 0)
+	f, _ = f.logged()
 	isRejected(t, send(f), "delay_beyond_ttl")
 }
 
-func TestServerWarningStaysOutOfTheQueuesValue(t *testing.T) {
-	f, log := start(t).logged()
-	f.configure(&pb.Queue{RetryPolicy: attempts(3)})
-	equal(t, log.count("WARN"), 0)
-	queue := must(f.hf.API().UpdateQueue(f.ctx, &pb.UpdateQueueRequest{
-		Queue: &pb.Queue{Name: "q", RetryPolicy: &pb.RetryPolicy{MaxAttempts: 3}},
-	}))
-	equal(t, queue.Warnings, nil)
-	equal(t, log.count("[retry_without_backoff]"), 1)
+func TestUnsetBackoffInheritsAndZeroDoesNot(t *testing.T) {
+	f := start(t)
+	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 3}})
+	equal(t, f.queue().RetryPolicy.BackoffMin.AsDuration(), time.Second)
+	for _, change := range []func(*pb.RetryPolicy){
+		func(policy *pb.RetryPolicy) { policy.BackoffMin = durationpb.New(0) },
+		func(policy *pb.RetryPolicy) { policy.MaxAttempts = 4 },
+	} {
+		is(t, f.hf.UpdateRetryPolicy(f.ctx, "q", change), nil)
+		equal(t, f.queue().RetryPolicy.BackoffMin.AsDuration(), 0)
+	}
 }
 
-func TestServerRaisesTheTTLOfWaitingJobsOnRequest(t *testing.T) {
+func TestLongerTTLReachesWaitingJobs(t *testing.T) {
 	f, _ := start(t).logged(strict)
 	f.configure(&pb.Queue{Ttl: durationpb.New(time.Hour)})
 	f.add(1, holdfast.DedupKey("key"))
-	request := &pb.UpdateQueueRequest{Queue: &pb.Queue{Name: "q", Ttl: durationpb.New(9 * time.Hour)}}
-	_, err := f.hf.API().UpdateQueue(f.ctx, request)
-	isRejected(t, err, "ttl_not_retroactive")
-	request.RetroactiveTtl = true
-	must(f.hf.API().UpdateQueue(f.ctx, request))
+	f.configure(&pb.Queue{Ttl: durationpb.New(9 * time.Hour)})
 	f.await(func() bool {
 		return time.Until(must(f.hf.GetJobByKey(f.ctx, "q", "key")).ExpireTime.AsTime()) > 8*time.Hour
 	})
+}
+
+func TestKickReportsTheDoublesThatItSkips(t *testing.T) {
+	f, log := start(t).logged()
+	for _, key := range []string{"taken", "free"} {
+		f.add(1, holdfast.DedupKey(key), holdfast.DedupWindow(time.Millisecond))
+		is(t, f.reserve().Bury(f.ctx, errors.New("bad")), nil)
+	}
+	f.await(func() bool {
+		return !must(f.hf.Enqueue(f.ctx, "q", 2, holdfast.DedupKey("taken"))).Duplicate
+	})
+	f.add(3, holdfast.Delay(time.Hour))
+	equal(t, must(f.hf.Kick(f.ctx, "q", 5)), 1)
+	equal(t, log.count("Jobs that stay buried: 1."), 1)
+	equal(t, []uint64{f.queue().Counts.Buried, f.queue().Counts.Delayed}, []uint64{1, 1})
 }
 
 func TestDedupScopeIsSentOnlyIfItIsNamed(t *testing.T) {
@@ -129,19 +142,18 @@ func TestDedupScopeIsSentOnlyIfItIsNamed(t *testing.T) {
 		pb.DedupScope_DEDUP_SCOPE_WINDOW)
 }
 
-func TestGroupLimitOfZeroWarnsAndUnlimitedDoesNot(t *testing.T) {
+func TestGroupLimitOfZeroNeedsAcceptance(t *testing.T) {
 	rate := func(jobs int) holdfast.GroupOption {
 		return holdfast.GroupMaxRate(holdfast.Rate{Jobs: jobs})
 	}
-	rejecting, _ := start(t).logged(strict)
+	rejecting, _ := start(t).logged()
 	for _, limit := range []func(int) holdfast.GroupOption{holdfast.GroupMaxReserved, rate} {
 		_, err := rejecting.hf.UpdateGroup(rejecting.ctx, "q", "g", limit(0))
 		isRejected(t, err, "zero_is_unlimited")
-		f, log := rejecting.logged()
-		unlimited := must(f.hf.UpdateGroup(f.ctx, "q", "g", limit(holdfast.Unlimited)))
-		equal(t, log.count("WARN"), 0)
+		unlimited := must(rejecting.hf.UpdateGroup(t.Context(), "q", "g", limit(holdfast.Unlimited)))
+		f, log := rejecting.logged(holdfast.WithAccept("zero_is_unlimited"))
 		zero := must(f.hf.UpdateGroup(f.ctx, "q", "other", limit(0)))
-		equal(t, log.count("[zero_is_unlimited]"), 1)
+		equal(t, log.count("WARN"), 0)
 		equal(t, unlimited.Overrides.String(), zero.Overrides.String())
 	}
 }

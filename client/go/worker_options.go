@@ -37,13 +37,12 @@ type WorkerOptions struct {
 	Grace time.Duration
 	// StopTimeout is how long a stopping worker waits before it cancels handlers. Default: 25 s.
 	StopTimeout time.Duration
-	// MaxAttempts is the number of failures that buries a job, in queues without a retry policy.
-	// If neither it nor Backoff is set, the cluster's default policy applies. Otherwise, or if
-	// there is no such policy, the default is 25. The cluster's limit, 25 by default, always
-	// applies too.
+	// MaxAttempts is the number of failures that ends a job. The lower of this and the queue's
+	// limit applies. If neither it nor Backoff is set, the cluster's default policy applies.
+	// Otherwise, or if there is no such policy, the default is 25 in queues without a retry policy.
 	MaxAttempts int
-	// Backoff returns the wait after a job's nth failure, where MaxAttempts applies. Default: 2 s,
-	// doubling up to a day, ±25 %.
+	// Backoff returns the wait after a job's nth failure. If the queue has its own retry policy,
+	// the longer wait applies. Default, like that of MaxAttempts: 2 s, doubling up to a day, ±25 %.
 	Backoff func(n int) time.Duration
 	// ReleaseOnDisconnect hands jobs out again as soon as the connection breaks, although their
 	// handlers may still run.

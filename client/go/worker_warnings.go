@@ -31,20 +31,6 @@ func (w *Worker) warnOfPrefetch() {
 	}
 }
 
-// warnOfIgnoredRetries is for a failure at which the queue's policy has applied. The queue may be
-// nil.
-func (w *Worker) warnOfIgnoredRetries(queue *pb.Queue) {
-	switch limit := w.options.MaxAttempts; {
-	case queue == nil:
-	case limit != 0 && int64(limit) != int64(queue.RetryPolicy.GetMaxAttempts()):
-		w.client.warn(queue.Name, newWarning(warnings.WorkerRetriesIgnored,
-			"The worker's MaxAttempts is %d.", limit))
-	case w.options.Backoff != nil:
-		w.client.warn(queue.Name, newWarning(warnings.WorkerRetriesIgnored,
-			"The worker has a Backoff."))
-	}
-}
-
 // warnOfAttempts takes the queue, or the error of reading it.
 func (c *collector) warnOfAttempts(queue *pb.Queue, err error) {
 	warn := func(kind warnings.Kind) {

@@ -33,32 +33,28 @@ func (f fixture) warningsOf(
 	return log.count("[" + code + "]")
 }
 
-// failAfterChange changes the queue after the subscription, so only the library can notice it.
-func (f fixture) failAfterChange(queue *pb.Queue) func(context.Context, *intJob) error {
-	return func(context.Context, *intJob) error {
-		f.configure(queue)
-		return errors.New("smtp is down")
+func TestLowerLimitAppliesAndMakesADeadLetter(t *testing.T) {
+	for queues, workers := range map[uint32]int{7: 1, 1: 7} {
+		f := start(t)
+		f.configure(&pb.Queue{DeadLetterQueue: "dead", RetryPolicy: attempts(queues)})
+		_, _ = f.outcome("q", 1, workerOptions{MaxAttempts: workers}, returning(errors.New("down")))
+		letter := must(f.hf.Reserve(f.ctx, &holdfast.ReserveOptions{Wait: patience}, "dead"))
+		equal(t, must(f.hf.GetJob(f.ctx, letter.ID)).Origin.Reason, "attempts")
 	}
 }
 
-func TestWorkerSaysThatItsRetriesAreIgnored(t *testing.T) {
-	const code = "worker_retries_ignored"
-	f, backoff := start(t), func(int) time.Duration { return time.Minute }
-	fail := f.failAfterChange(&pb.Queue{RetryPolicy: attempts(7)})
-	equal(t, f.warningsOf(code, workerOptions{MaxAttempts: 1}, fail), 1)
-	equal(t, f.warningsOf(code, workerOptions{Backoff: backoff}, fail), 1)
-	equal(t, f.warningsOf(code, workerOptions{MaxAttempts: 7}, fail), 0)
-	equal(t, f.warningsOf(code, workerOptions{}, fail), 0)
-	equal(t, f.warningsOf(code, workerOptions{MaxAttempts: 1}, f.failAfterChange(&pb.Queue{})), 0)
-}
-
-func TestWorkerSaysThatItSkipsTheDeadLetterQueue(t *testing.T) {
-	const code = "worker_skips_dead_letters"
+func TestLongerBackoffApplies(t *testing.T) {
 	f := start(t)
-	for queue, want := range map[*pb.Queue]int{
-		{DeadLetterQueue: "dead"}: 1, {DeadLetterQueue: "dead", RetryPolicy: attempts(1)}: 0, {}: 0,
-	} {
-		equal(t, f.warningsOf(code, workerOptions{MaxAttempts: 1}, f.failAfterChange(queue)), want)
+	for queues, workers := range map[time.Duration]time.Duration{time.Hour: 0, 0: time.Hour} {
+		policy := &pb.RetryPolicy{MaxAttempts: 7, BackoffMin: durationpb.New(queues)}
+		f.configure(&pb.Queue{RetryPolicy: policy})
+		options := workerOptions{Backoff: func(int) time.Duration { return workers }}
+		var id uint64
+		_, _ = f.outcome("q", 1, options, func(_ context.Context, job *intJob) error {
+			id = job.ID
+			return errors.New("down")
+		})
+		equal(t, time.Until(must(f.hf.GetJob(f.ctx, id)).ReadyAt) > 50*time.Minute, true)
 	}
 }
 

@@ -16,6 +16,7 @@ filegroup(
         "handler_endings.py",
         "handler_endings.txt",
         "hanging_name.py",
+        "late_work.py",
         "library.py",
         "outages.py",
         "pages.py",

@@ -1,4 +1,4 @@
-"""Checks how a library logs and rejects the server's warnings. CONTRACT.md has the role."""
+"""Checks how a library treats the server's warnings and guards. CONTRACT.md has the role."""
 
 import re
 from collections.abc import Sequence
@@ -7,7 +7,7 @@ from tests.clients import stage
 from tests.clients.stage import Json, Stage
 from tests.harness.wait import PATIENCE_S, wait_until
 
-TOO_LATE, UNGROUPED, IGNORED = "delay_beyond_ttl", "job_without_group", "worker_retries_ignored"
+TOO_LATE, UNGROUPED = "delay_beyond_ttl", "job_without_group"  # a guard and a warning
 HOUR_MS = 3_600_000
 BEYOND_TTL = {"delay_ms": 2 * HOUR_MS, "ttl_ms": HOUR_MS}
 WITHIN_TTL = {"delay_ms": HOUR_MS, "ttl_ms": 2 * HOUR_MS}
@@ -21,11 +21,13 @@ WITHOUT_MAX_ATTEMPTS = ("cpp",)
 class Warner:
     """A program in the role `warn`. Programs share one log, so run one at a time."""
 
-    def __init__(self, running: Stage, mode: str = "", silenced: str = "") -> None:
+    def __init__(self, running: Stage, mode: str = "", silenced: str = "",
+                 accepted: str = "") -> None:
         self._log = running.folder / "programs.log"
         self._log_begin = self._log.stat().st_size
-        self._program = running.start("warn", "unused", {"HOLDFAST_WARNINGS": mode,
-                                                         "HOLDFAST_SILENCE_WARNINGS": silenced})
+        self._program = running.start("warn", "unused", {
+            "HOLDFAST_WARNINGS": mode, "HOLDFAST_SILENCE_WARNINGS": silenced,
+            "HOLDFAST_ACCEPT": accepted})
         self._sent = 0
 
     def send(self, queue: str, **fields: object) -> None:
@@ -62,11 +64,8 @@ def check_log(lines: list[str], *expected: tuple[str, str]) -> None:
 
 
 def make_ordered(running: Stage, queue: str) -> None:
-    running.leader().cli("queue", "set", queue, "--group-ordered")
-
-
-def limit_attempts(running: Stage, queue: str) -> None:
-    running.leader().cli("queue", "set", queue, "--max-attempts", QUEUE_ATTEMPTS)
+    running.call("UpdateQueue", queue={"name": queue, "group_max_reserved": 1,
+                                       "group_failure": "GROUP_FAILURE_WAIT"})
 
 
 def add_job(running: Stage, queue: str) -> int:
@@ -75,74 +74,52 @@ def add_job(running: Stage, queue: str) -> int:
 
 def check_logging(running: Stage) -> None:
     """A warning stops nothing, and is logged once for each code and queue."""
-    make_ordered(running, "both")
+    make_ordered(running, "one")
+    make_ordered(running, "other")
     warner = Warner(running)
     warner.expect("added", "correct", **WITHIN_TTL)
     for _ in range(ENQUEUES_FOR_A_STREAM):
         warner.expect("added", "busy")
-    for queue in ("busy", "late", "both", "late", "both"):
-        warner.expect("added", queue, **BEYOND_TTL)
+    make_ordered(running, "busy")
+    for queue in ("busy", "one", "other", "one", "other"):
+        warner.expect("added", queue)
     add_job(running, "first")
     warner.expect("done", "first", work=True, follow_up="correct")
     lines = warner.end()
-    check_log(lines, ("busy", TOO_LATE), ("late", TOO_LATE), ("both", TOO_LATE),
-              ("both", UNGROUPED))
-    assert any("its ttl includes its delay" in line for line in lines), lines
-    assert [running.count(queue, "total_enqueued") for queue in ("late", "correct")] == [2, 2]
+    check_log(lines, ("busy", UNGROUPED), ("one", UNGROUPED), ("other", UNGROUPED))
+    assert any("the job has no group" in line for line in lines), lines
+    assert [running.count(queue, "total_enqueued") for queue in ("one", "correct")] == [2, 2]
 
 
 def check_bound(running: Stage) -> None:
-    """One line announces the bound of a code. Other codes are still logged after it."""
+    """One line announces the bound of a code."""
     queues = [f"many.{number}" for number in range(QUEUES_PER_CODE_MAX + 5)]
-    make_ordered(running, "after")
+    for queue in queues:
+        make_ordered(running, queue)
     warner = Warner(running, "warn")
     for queue in [*queues, queues[0], queues[-1]]:
-        warner.expect("added", queue, **BEYOND_TTL)
-    warner.expect("added", "after")
-    lines = warner.end()
-    of_code = [line for line in lines if TOO_LATE in line]
-    assert len(of_code) == QUEUES_PER_CODE_MAX + 1, f"{len(of_code)} lines name {TOO_LATE}"
-    assert "not shown" in of_code[-1], of_code[-1]
-    lines.remove(of_code[-1])
-    check_log(lines, ("after", UNGROUPED),
-              *((queue, TOO_LATE) for queue in queues[:QUEUES_PER_CODE_MAX]))
+        warner.expect("added", queue)
+    lines = [line for line in warner.end() if UNGROUPED in line]
+    assert len(lines) == QUEUES_PER_CODE_MAX + 1, f"{len(lines)} lines name {UNGROUPED}"
+    assert "not shown" in lines[-1], lines[-1]
+    check_log(lines[:-1], *((queue, UNGROUPED) for queue in queues[:QUEUES_PER_CODE_MAX]))
 
 
-def check_rejection(running: Stage, has_max_attempts: bool) -> None:
-    """A rejected call changes nothing, and the client goes on."""
+def check_rejection(running: Stage) -> None:
+    """With `error`, a call with a warning changes nothing, and the client goes on."""
     warner = Warner(running, "error")
-    warner.expect_rejection(TOO_LATE, "absent", **BEYOND_TTL)
-    assert not running.call("ListQueues", prefix="absent")["queues"]
     for _ in range(ENQUEUES_FOR_A_STREAM):
         warner.expect("added", "strict")
+    make_ordered(running, "strict")
     for _ in range(2):
-        warner.expect_rejection(TOO_LATE, "strict", **BEYOND_TTL)
-    warner.expect("added", "strict", **WITHIN_TTL)
-    assert running.count("strict", "total_enqueued") == ENQUEUES_FOR_A_STREAM + 1
-
-    limit_attempts(running, "limited")
-    job_id = add_job(running, "limited")
-    if has_max_attempts:
-        warner.expect_rejection(IGNORED, "limited", work=True, max_attempts=1)
-        assert not running.job(job_id)["counters"]["reserves"]
-        warner.expect("done", "limited", work=True, max_attempts=QUEUE_ATTEMPTS)
-        add_job(running, "limited")
-    warner.expect("done", "limited", work=True)  # A library's default limit causes no warning.
+        warner.expect_rejection(UNGROUPED, "strict")
+    warner.expect("added", "correct", **WITHIN_TTL)
+    assert running.count("strict", "total_enqueued") == ENQUEUES_FOR_A_STREAM
     warner.end()
 
 
-def reconnect_into_a_warning(running: Stage, warner: Warner, queue: str) -> None:
-    """The queue gets its policy after the worker has subscribed, and then the node restarts."""
-    warner.send(queue, work=True, max_attempts=1)
-    wait_until(lambda: running.call("Manage/ListWorkers", queue=queue)["workers"], "the worker")
-    limit_attempts(running, queue)
-    running.leader().restart().wait_ready()
-    add_job(running, queue)
-    warner.receive("done")
-
-
-def check_exemptions(running: Stage, has_max_attempts: bool) -> None:
-    """With `error`, silenced codes pass quietly. Completions and reconnections only warn."""
+def check_exemptions(running: Stage) -> None:
+    """With `error`, silenced codes pass quietly, even guards. Completions only warn."""
     make_ordered(running, "ordered")
     warner = Warner(running, " Error ", f"of_a_later_release, {TOO_LATE.upper()},")
     warner.expect("added", "silenced", **BEYOND_TTL)
@@ -150,17 +127,49 @@ def check_exemptions(running: Stage, has_max_attempts: bool) -> None:
     warner.expect("done", "source", work=True, follow_up="ordered")
     assert running.count("source", "total_deleted") == 1
     assert wait_until(lambda: running.count("ordered", "ready"), "the follow-up") == 1
-    expected = [("ordered", UNGROUPED)]
-    if has_max_attempts:
-        reconnect_into_a_warning(running, warner, "changed")
-        expected.append(("changed", IGNORED))
-    check_log(warner.end(), *expected)
+    check_log(warner.end(), ("ordered", UNGROUPED))
+
+
+def check_guard(running: Stage) -> None:
+    """A guard rejects a call by default, and passes quietly if it is accepted. Also on a stream."""
+    for queue, accepted in (("guarded", ""), ("accepted", f"no such\tcode é, {TOO_LATE.upper()}")):
+        warner = Warner(running, accepted=accepted)
+        for _ in range(2):
+            if accepted:
+                warner.expect("added", queue, **BEYOND_TTL)
+            else:
+                warner.expect_rejection(TOO_LATE, queue, **BEYOND_TTL)
+            for _ in range(ENQUEUES_FOR_A_STREAM):
+                warner.expect("added", queue)
+        check_log(warner.end())
+        added = running.count(queue, "total_enqueued")
+        assert added == 2 * (ENQUEUES_FOR_A_STREAM + bool(accepted)), added
+
+
+def check_spent_job(running: Stage) -> None:
+    """A job that has used up the worker's attempts never starts, although its queue allows more."""
+    running.leader().cli("queue", "set", "limited", "--max-attempts", QUEUE_ATTEMPTS,
+                         "--dead-letter-queue", "dead")
+    spent = add_job(running, "limited")
+    (job,) = running.call("Reserve", queues=["limited"])["jobs"]
+    running.call("Release", leases=[job["lease"]], mode="RELEASE_MODE_FAIL", delay="0s")
+    warner = Warner(running, "error")
+    warner.send("limited", work=True, max_attempts=1)
+    wait_until(lambda: running.count("limited", "total_failed") == 2, "the end of the spent job")
+    add_job(running, "limited")
+    warner.receive("done")
+    warner.end()
+    wait_until(lambda: running.call("ListQueues", prefix="dead")["queues"], "the dead letter")
+    (letter,) = running.jobs("dead", "READY")
+    assert int(letter["origin"]["job_id"]) == spent, letter
 
 
 def check(holdfast: str, language: str, command: Sequence[str]) -> None:
-    has_max_attempts = language not in WITHOUT_MAX_ATTEMPTS
     with stage.running(holdfast, command, nodes=1) as running:
         check_logging(running)
         check_bound(running)
-        check_rejection(running, has_max_attempts)
-        check_exemptions(running, has_max_attempts)
+        check_rejection(running)
+        check_exemptions(running)
+        check_guard(running)
+        if language not in WITHOUT_MAX_ATTEMPTS:
+            check_spent_job(running)

@@ -14,6 +14,7 @@ from tests.clients import (
     endings,
     features,
     handler_endings,
+    late_work,
     outages,
     request_ids,
     service_stop,
@@ -23,7 +24,7 @@ from tests.clients import (
 
 # The first three mostly wait, so they start first.
 PARTS = ("outages", "conformance", "addresses", "features", "abilities", "handler_endings",
-         "endings", "direct", "request_ids", "warnings", "service_stop")
+         "endings", "direct", "request_ids", "warnings", "service_stop", "late_work")
 PARTS_AT_ONCE = 3
 
 
@@ -45,6 +46,7 @@ def _check_part(part: str, holdfast: str, language: str, command: Sequence[str],
         "request_ids": lambda: request_ids.check(holdfast, command),
         "warnings": lambda: call_warnings.check(holdfast, language, command),
         "service_stop": lambda: service_stop.check(holdfast, command),
+        "late_work": lambda: late_work.check(holdfast, command),
         "outages": lambda: outages.check(holdfast, command),
         "addresses": lambda: addresses.check(holdfast, command, move_s=move_s),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),

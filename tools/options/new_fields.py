@@ -44,6 +44,7 @@ LEVELS = {
     "UpdateQueueRequest.retroactive_ttl": "kLevelOfWarnings",
     "KickJobsRequest.steps": "kLevelOfWaits",
     "PeekRequest.with_log": "kLevelOfEdits",
+    "ResumeQueueRequest.only_holds": "kLevelOfSwitches",
 }
 # The paths of UpdatePushRequest.update_mask that are new.
 PUSH_PATHS = dict.fromkeys(("send_attributes", "no_retry_statuses", "secret_per_subscriber",

@@ -49,7 +49,7 @@ test('without advance, only the ready jobs run', async (t) => {
 test('endless work ends at a limit', async (t) => {
   const { node, hf } = await start(t);
   await hf.enqueue('q', 0);
-  const worker = () => new Worker(hf, 'q', fail, { ...QUIET, maxAttempts: 0 });
+  const worker = () => new Worker(hf, 'q', fail, { ...QUIET, maxAttempts: Infinity });
   const tooMany = { name: 'DrainError', message: /more than 5 attempts/ };
   await assert.rejects(node.drain(worker(), { ...PATIENT, maxFailures: 5 }), tooMany);
   // The timeout must pass before the 25th failure, which buries the job.

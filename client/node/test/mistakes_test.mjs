@@ -48,8 +48,6 @@ const skipLater = async () => {
   throw new Skip();
 };
 const keeps = { job: { keepFinished: { seconds: 60n } } };
-const policy = { retryPolicy: { maxAttempts: 3, backoffMin: '1s' } };
-const letters = { deadLetterQueue: 'dead' };
 
 // The code, the arguments of runOne that cause it, and those that do not.
 const CASES = [
@@ -119,23 +117,6 @@ const CASES = [
       [() => 'small', keeps],
       [() => new Map(), { job: { dedupKey: 'nobody reads the result' } }],
     ],
-  ],
-  [
-    'worker_retries_ignored',
-    [
-      [fail, { queue: policy, maxAttempts: 1 }],
-      [fail, { queue: policy, backoff: '1m' }],
-    ],
-    [
-      [fail, { queue: policy }],
-      [fail, { queue: policy, maxAttempts: 3, backoff: '1s' }],
-      [fail, { maxAttempts: 1 }],
-    ],
-  ],
-  [
-    'worker_skips_dead_letters',
-    [[fail, { queue: letters, maxAttempts: 1 }]],
-    [[fail, { queue: { ...letters, retryPolicy: { maxAttempts: 1 } } }]],
   ],
 ];
 
@@ -223,7 +204,8 @@ test('a warning about a follow-up never rejects the completion', async (t) => {
 });
 
 test('no limit of attempts is Infinity, or the policy that getQueue returned', async () => {
-  const hf = new FakeHoldfast({ warnings: 'error' });
+  new Worker(new FakeHoldfast({ accept: ['zero_is_unlimited'] }), 'q', noop, { maxAttempts: 0 });
+  const hf = new FakeHoldfast();
   const zero = rejection('zero_is_unlimited');
   await assert.rejects(hf.updateQueue('q', { retryPolicy: { maxAttempts: 0 } }), zero);
   assert.throws(() => new Worker(hf, 'q', noop, { maxAttempts: 0 }), zero);
@@ -231,6 +213,23 @@ test('no limit of attempts is Infinity, or the policy that getQueue returned', a
   const { retryPolicy } = await hf.updateQueue('q', { retryPolicy: { maxAttempts: Infinity } });
   assert.equal(retryPolicy.maxAttempts, 0);
   await hf.updateQueue('q', { retryPolicy });
+});
+
+test('the lower limit applies, and the last attempt makes a dead letter', async () => {
+  for (const [limit, maxAttempts] of [[5, 2], [2, 5]]) {
+    let runs = 0;
+    const queue = { retryPolicy: { maxAttempts: limit, backoffMin: 0 }, deadLetterQueue: 'dead' };
+    const hf = await runOne(() => fail((runs += 1)), { queue, maxAttempts });
+    assert.deepEqual([runs, hf.jobs('q').length, hf.jobs('dead').length], [2, 0, 1]);
+  }
+});
+
+test('the longer backoff applies', async () => {
+  for (const [backoffMin, backoff] of [['1h', 0], [0, '1h']]) {
+    const hf = await runOne(fail, { queue: { retryPolicy: { maxAttempts: 5, backoffMin } }, backoff });
+    hf.advance('30m');
+    assert.deepEqual(hf.jobs('q').map((job) => [job.state, job.failures]), [['delayed', 1]]);
+  }
 });
 
 test('options win over the variables, which may have spaces and capitals', (t) => {

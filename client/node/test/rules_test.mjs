@@ -102,7 +102,7 @@ function rules(connect) {
     assert.deepEqual(await set({ maxAttempts: undefined }), [5, 1_000, 3_600_000, 2]);
     assert.deepEqual(await set({ backoffMin: '2h' }), [5, 7_200_000, 7_200_000, 2]);
     assert.deepEqual(await set({ backoffMax: 500 }), [5, 500, 500, 2]);
-    assert.deepEqual(await set({ maxAttempts: 0, backoffMin: 0 }), [0, 0, 500, 2]);
+    assert.deepEqual(await set({ maxAttempts: Infinity, backoffMin: 0 }), [0, 0, 500, 2]);
     assert.deepEqual((await set({})).slice(0, 2), [0, 0]);
   });
 
@@ -167,8 +167,20 @@ function rules(connect) {
     const id = await hf.enqueue('delayed', {}, { delay: '1h' });
     assert.equal((await hf.getJob(id)).state, 'delayed');
     assert.deepEqual(await hf.reserve('delayed'), []);
-    assert.equal(await hf.kick('delayed', 5), 1);
+    assert.equal(await hf.kick('delayed', 5), 0);
+    await assert.rejects(hf.kick('delayed', 5, { includeSleeping: true }), /delayed: true/);
+    assert.equal(await hf.kick('delayed', 5, { delayed: true }), 1);
     assert.equal((await hf.reserve('delayed'))[0].id, id);
+  });
+
+  test('a job that never started frees its key, and a follow-up takes the key of its job', async () => {
+    const add = (data) => hf.enqueue('keys', data, { dedupKey: 'k' });
+    await hf.deleteJobs([await add(1)]);
+    await add(2);
+    const [job] = await hf.reserve('keys');
+    await hf.complete(job, [{ queue: 'keys', data: 3, dedupKey: 'k' }]);
+    const [next] = await hf.reserve('keys', { wait: '1m' });
+    assert.deepEqual([job.data, next.data], [2, 3]);
   });
 
   test('a lease ends with its verdict', async () => {

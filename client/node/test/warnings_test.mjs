@@ -24,23 +24,24 @@ function connect(t, warnings = 'error', options = {}) {
 
 test('a warning is logged once for each queue, unless it is silenced', async (t) => {
   const [hf, logged] = [connect(t, 'warn'), collectWarnings(t)];
-  for (const queue of ['a', 'a', 'b']) await hf.enqueue(queue, 1, DOOMED);
-  await hf.enqueue('c', 1, { delay: '1h', ttl: '2h' });
-  await connect(t, 'error', { silenceWarnings: ['delay_beyond_ttl'] }).enqueue('d', 1, DOOMED);
-  assert.deepEqual(logged(), ['a delay_beyond_ttl', 'b delay_beyond_ttl']);
+  for (const queue of 'abcd') await hf.updateQueue(queue, { groupOrdered: true });
+  for (const queue of ['a', 'a', 'b']) await hf.enqueue(queue, 1);
+  await hf.enqueue('c', 1, { group: 'anna' });
+  await connect(t, 'error', { silenceWarnings: ['job_without_group'] }).enqueue('d', 1);
+  assert.deepEqual(logged(), ['a job_without_group', 'b job_without_group']);
 });
 
-test('the enqueue stream logs and rejects as a call does', async (t) => {
+test('the enqueue stream accepts and rejects as a call does', async (t) => {
   const logged = collectWarnings(t);
-  for (const mode of ['warn', 'error']) {
-    const hf = connect(t, mode, { followLeaders: false });
+  for (const accept of [['delay_beyond_ttl'], []]) {
+    const hf = connect(t, 'warn', { followLeaders: false, accept });
     await until(async () => (await hf.enqueue('fast')) && hf.service.current.enqueues?.hasWindow);
     const { mock } = t.mock.method(hf.service.current.enqueues, 'send');
     const adding = hf.enqueue('fast', 1, DOOMED);
-    await (mode === 'warn' ? adding : assert.rejects(adding, rejection('delay_beyond_ttl')));
+    await (accept.length > 0 ? adding : assert.rejects(adding, rejection('delay_beyond_ttl')));
     assert.equal(mock.callCount(), 1);
   }
-  assert.deepEqual(logged(), ['fast delay_beyond_ttl']);
+  assert.deepEqual(logged(), []);
 });
 
 test('a rejection takes all jobs of its call, and none of other calls', async (t) => {
@@ -61,42 +62,53 @@ test('a rejection takes all jobs of its call, and none of other calls', async (t
   );
 });
 
-test('a first subscription is rejected, but a reconnection only warns', async (t) => {
-  const [hf, logged] = [connect(t), collectWarnings(t)];
-  const start = () => new Worker(hf, 'limited', noop, { maxAttempts: 1 });
-  const worker = start();
-  await until(() => worker.status().state === 'working');
-  await hf.updateQueue('limited', { retryPolicy: { backoffMin: '5s' } });
-  await assert.rejects(start().run(), rejection('worker_retries_ignored'));
-  assert.deepEqual(logged(), []);
-  worker.loops[0].connection.stream.cancel();
-  await hf.enqueueAndWait('limited', 1, { timeout: '1m' });
-  assert.deepEqual(logged(), ['limited worker_retries_ignored']);
-});
-
-test('a longer ttl saves the waiting jobs with retroactiveTtl', async (t) => {
+test('a longer ttl saves the waiting jobs, and a shorter one needs retroactiveTtl', async (t) => {
   const hf = connect(t);
   await hf.updateQueue('backlog', { ttl: '1h' });
   const jobId = BigInt(await hf.enqueue('backlog'));
-  await assert.rejects(hf.updateQueue('backlog', { ttl: '1d' }), rejection('ttl_not_retroactive'));
-  await hf.updateQueue('backlog', { ttl: '1d', retroactiveTtl: true });
-  await until(async () => {
+  const life = async () => {
     const { job } = await hf.call('peek', { jobId });
-    return job.expireTime.seconds - job.createTime.seconds > 80_000n;
-  });
+    return job.expireTime.seconds - job.createTime.seconds;
+  };
+  await hf.updateQueue('backlog', { ttl: '1d' });
+  await until(async () => (await life()) > 80_000n);
+  await hf.updateQueue('backlog', { ttl: '2h', retroactiveTtl: true });
+  await until(async () => (await life()) < 8_000n);
 });
 
-test('updateQueue keeps the backoff, and a raw call warns outside its response', async (t) => {
+test('updateQueue keeps the backoff, unless the policy is empty or says 0', async (t) => {
+  const hf = connect(t);
+  const backoffOf = async (queue, retryPolicy) =>
+    (await hf.updateQueue(queue, { retryPolicy })).retryPolicy.backoffMin;
+  assert.equal(await backoffOf('kept', { maxAttempts: 3 }), 1_000);
+  assert.equal(await backoffOf('kept', { backoffMin: 0 }), 0);
+  assert.equal(await backoffOf('kept', { maxAttempts: 4 }), 0);
+  assert.equal(await backoffOf('empty', {}), 0);
+});
+
+test('the cancel mode is auto by default', async (t) => {
+  const hf = connect(t);
+  assert.equal((await hf.updateQueue('modes', { maxJobs: 9 })).cancelMode, 'auto');
+  for (const cancelMode of ['now', 'wait', 'auto']) {
+    assert.equal((await hf.updateQueue('modes', { cancelMode })).cancelMode, cancelMode);
+  }
+});
+
+test('a kick reports the doubles that it skips', async (t) => {
   const [hf, logged] = [connect(t, 'warn'), collectWarnings(t)];
-  const retryPolicy = { maxAttempts: 3 };
-  assert.equal((await hf.updateQueue('kept', { retryPolicy })).retryPolicy.backoffMin, 1_000);
-  const request = { queue: { name: 'raw', retryPolicy }, updateMask: ['retry_policy'] };
-  assert.deepEqual((await hf.call('updateQueue', request)).warnings, []);
-  assert.deepEqual(logged(), ['raw retry_without_backoff']);
+  for (const dedupKey of ['taken', 'free']) {
+    await hf.enqueue('doubles', dedupKey, { dedupKey, dedupWindow: '1ms' });
+    await hf.bury((await hf.reserve('doubles'))[0]);
+  }
+  const addRival = () => hf.enqueueWithResult('doubles', 2, { dedupKey: 'taken' });
+  await until(async () => !(await addRival()).duplicate);
+  assert.equal(await hf.kick('doubles', 5), 1);
+  assert.equal((await hf.getQueue('doubles')).counts.buried, 1);
+  assert.ok(logged().includes('doubles kick_doubles_job'));
 });
 
 test("a group's limit of 0 is rejected, and 'unlimited' is not", async (t) => {
-  const hf = connect(t);
+  const hf = connect(t, 'warn');
   await hf.updateGroup('tenants', 'anna', { maxReserved: 'unlimited', maxRate: 'unlimited' });
   for (const zero of [{ maxReserved: 0 }, { maxRate: { jobs: 0 } }]) {
     await assert.rejects(hf.updateGroup('tenants', 'ben', zero), rejection('zero_is_unlimited'));

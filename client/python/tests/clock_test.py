@@ -167,7 +167,7 @@ class DrainTest(ClockCase):
     def test_endless_work_ends_at_a_limit(self) -> None:
         self.hf.enqueue("q", 0)
         with self.assertRaisesRegex(DrainError, "more than 5 attempts") as raised:
-            self.drain(self.worker(fail, max_attempts=0), max_failures=5)
+            self.drain(self.worker(fail, max_attempts="unlimited"), max_failures=5)
         self.assertEqual(raised.exception.result.left, 1)
         with self.assertRaisesRegex(DrainError, "still have work after 0.1 s"):
             self.drain(self.worker(lambda job: job.follow_up("q", 0, delay="1d")), timeout=0.1)
@@ -195,7 +195,7 @@ class DrainTest(ClockCase):
 
     def test_the_clusters_max_attempts_outranks_a_worker_without_a_limit(self) -> None:
         self.hf.enqueue("q", 0)
-        result = self.drain(self.worker(fail, max_attempts=0))
+        result = self.drain(self.worker(fail, max_attempts="unlimited"))
         self.assertEqual(result, DrainResult(failed=25, buried=1))
 
     def test_async_handlers_run_on_the_callers_loop(self) -> None:

@@ -32,7 +32,7 @@ class OverridesTest(NodeTest):
     def test_each_group_gets_its_own_limit(self) -> None:
         self.hf.update_queue(self.queue, group_max_reserved=2)
         self.hf.update_group(self.queue, "paying", max_reserved=4)
-        self.hf.update_group(self.queue, "own", max_reserved=0)
+        self.hf.update_group(self.queue, "own", max_reserved="unlimited")
         self.hf.pause_group(self.queue, "abusive")
         for group in ("free", "paying", "own", "abusive"):
             self.hf.enqueue_many(self.queue, range(6), group=group)

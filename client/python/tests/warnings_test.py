@@ -34,6 +34,7 @@ class SettingsTest(unittest.TestCase):
             self.assertRaisesRegex(ValueError, '"warn" or "error"', Client, warnings=mode)
         for codes in (True, [1]):
             self.assertRaisesRegex(TypeError, "silence_warnings", Client, silence_warnings=codes)
+            self.assertRaisesRegex(TypeError, "accept", Client, accept=codes)
         self.assertRaisesRegex(TypeError, "warnings", AsyncClient, Client(), warnings="error")
         with mock.patch.dict(os.environ, HOLDFAST_WARNINGS="1"):
             self.assertRaisesRegex(ValueError, "HOLDFAST_WARNINGS", Client)
@@ -45,12 +46,14 @@ class SettingsTest(unittest.TestCase):
         logged = Logged(self)
         Worker(Client(), max_attempts=0)
         self.assertRaises(HoldfastError, Worker, Client(silence_warnings=[]), max_attempts=0)
+        with mock.patch.dict(os.environ, HOLDFAST_ACCEPT="zero_is_unlimited"):
+            Worker(Client(silence_warnings=""), max_attempts=0)
+            refusing = Client(warnings="warn", silence_warnings="", accept=[])
+            self.assertRaisesRegex(HoldfastError, "option accept", Worker, refusing, max_attempts=0)
         self.assertEqual(logged.codes, [])
-        Worker(Client(warnings="warn", silence_warnings=""), max_attempts=0)
-        self.assertEqual(logged.codes, ["zero_is_unlimited"])
 
     def test_unknown_codes_are_logged_within_a_bound(self) -> None:
-        logged, warnings = Logged(self), Warnings("error", ())
+        logged, warnings = Logged(self), Warnings("error", (), ())
         for number in range(CODES_MAX + 5):
             warnings.show(f"code_{number}", "", "Two\nlines.")
         self.assertEqual(logged.lines[0], "warning: Two lines. [code_0]")
@@ -68,16 +71,24 @@ class CallsTest(WarningsTest):
         super().setUp()
         self.strict = self.node.client(warnings="error")
 
-    def test_a_stream_logs_and_rejects(self) -> None:
+    def test_a_stream_accepts_and_rejects(self) -> None:
         freeze_streams(self)
-        streams = [open_stream(hf, self.queue) for hf in (self.hf, self.strict)]
+        accepting = self.node.client(accept=["delay_beyond_ttl"])
+        streams = [open_stream(hf, self.queue) for hf in (accepting, self.hf)]
         before = [stream._sequence for stream in streams]
-        self.hf.enqueue(self.queue, 1, **TOO_LATE)
+        accepting.enqueue(self.queue, 1, **TOO_LATE)
         with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl"):
-            self.strict.enqueue(self.queue, 1, **TOO_LATE)
+            self.hf.enqueue(self.queue, 1, **TOO_LATE)
         self.assertEqual([stream._sequence - 1 for stream in streams], before)
         self.assertEqual(self.hf.get_queue(self.queue).counts.delayed, 1)
-        self.expect_codes("delay_beyond_ttl")
+        self.expect_codes()
+
+    def test_a_guard_fails_only_its_own_item(self) -> None:
+        with self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl") as caught:
+            self.hf.enqueue_many(self.queue, [1, Item(2, **TOO_LATE), 3])
+        first, error, last = caught.exception.results
+        self.assertEqual([job.id for job in self.hf.list_jobs(self.queue, "ready")], [first, last])
+        self.assertEqual((error.reason, error.outcome_known), ("WARNING_REJECTED", True))
 
     def test_a_rejection_spares_the_other_jobs_of_its_request(self) -> None:
         with self.strict._producer._changed:  # All three wait for one request.
@@ -122,20 +133,40 @@ class CallsTest(WarningsTest):
 
         self.assertRaisesRegex(HoldfastError, "delay_beyond_ttl", asyncio.run, enqueue())
 
-    def test_a_returned_queue_has_no_warnings(self) -> None:
-        queue = {"name": self.queue, "retry_policy": {"max_attempts": 3}}
-        changed = self.hf.call("UpdateQueue", queue=queue, update_mask={"paths": ["retry_policy"]})
-        self.expect_codes("retry_without_backoff")
-        self.assertFalse(changed.warnings)
-
     def test_a_policy_keeps_its_backoff_unless_the_program_removes_it(self) -> None:
-        kept = self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3))
-        self.assertGreater(kept.retry_policy.backoff_min, 0)
-        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(3, 0, 0))
-        self.hf.update_queue(self.queue, retry_policy=RetryPolicy())
+        backoffs = ((RetryPolicy(3), 1), (RetryPolicy(3, 0, 0), 0), (RetryPolicy(4), 0))
+        for policy, backoff in backoffs:
+            changed = self.hf.update_queue(self.queue, retry_policy=policy)
+            self.assertEqual(changed.retry_policy.backoff_min, backoff, policy)
+        emptied = self.hf.update_queue(f"{self.queue}.empty", retry_policy=RetryPolicy())
+        self.assertEqual(emptied.retry_policy, RetryPolicy())
         self.expect_codes()
 
-    def test_a_retroactive_ttl_reaches_waiting_jobs(self) -> None:
+    def test_the_cancel_mode_is_auto_by_default(self) -> None:
+        self.assertEqual(self.hf.update_queue(self.queue, max_jobs=9).cancel_mode, "auto")
+        for mode in ("now", "wait", "auto"):
+            self.assertEqual(self.hf.update_queue(self.queue, cancel_mode=mode).cancel_mode, mode)
+
+    def test_a_kick_takes_delayed_jobs_only_on_request(self) -> None:
+        self.hf.enqueue(self.queue, 1, delay="1h")
+        self.assertEqual(self.hf.kick(self.queue, 5), 0)
+        self.assertRaisesRegex(
+            ValueError, "delayed=True", self.hf.kick, self.queue, 5, include_sleeping=True
+        )
+        self.assertEqual(self.hf.kick(self.queue, 5, delayed=True), 1)
+
+    def test_a_kick_reports_the_doubles_that_it_skips(self) -> None:
+        for key in ("taken", "free"):
+            self.hf.enqueue(self.queue, key, dedup_key=key, dedup_window=0.001)
+            self.hf.bury(self.hf.reserve(self.queue)[0])
+        wait_until(
+            lambda: not self.hf.enqueue_with_result(self.queue, 2, dedup_key="taken").duplicate
+        )
+        self.assertEqual(self.hf.kick(self.queue, 5), 1)
+        self.assertEqual([job.data for job in self.hf.list_jobs(self.queue, "buried")], ["taken"])
+        self.assertIn("kick_doubles_job", self.logged.codes)
+
+    def test_a_longer_ttl_reaches_waiting_jobs(self) -> None:
         self.hf.update_queue(self.queue, ttl="1h")
         job_id = self.hf.enqueue(self.queue, 1)
 
@@ -143,12 +174,12 @@ class CallsTest(WarningsTest):
             return self.hf.call("Peek", job_id=job_id).job.expire_time.seconds
 
         before = expiry()
-        with self.assertRaisesRegex(HoldfastError, "ttl_not_retroactive"):
-            self.strict.update_queue(self.queue, ttl="3h")
-        self.strict.update_queue(self.queue, ttl="3h", retroactive_ttl=True)
+        self.strict.update_queue(self.queue, ttl="3h")
         wait_until(lambda: expiry() > before + 3600, "a later expiry")
+        self.strict.update_queue(self.queue, ttl="30m", retroactive_ttl=True)
+        wait_until(lambda: expiry() < before, "an earlier expiry")
 
-    def test_a_plain_zero_warns(self) -> None:
+    def test_a_plain_zero_needs_acceptance(self) -> None:
         calls = (
             lambda hf: hf.update_group(self.queue, "a", max_reserved=0),
             lambda hf: hf.update_group(self.queue, "a", max_rate=0),
@@ -157,11 +188,11 @@ class CallsTest(WarningsTest):
         )
         for call in calls:
             pattern = r"\[zero_is_unlimited\] \(WARNING_REJECTED\)"
-            self.assertRaisesRegex(HoldfastError, pattern, call, self.strict)
+            self.assertRaisesRegex(HoldfastError, pattern, call, self.hf)
         self.assertRaisesRegex(HoldfastError, "NOT_FOUND", self.hf.get_queue, self.queue)
         for call in calls:
-            call(self.node.client())
-        self.expect_codes(*["zero_is_unlimited"] * len(calls))
+            call(self.node.client(accept="zero_is_unlimited"))
+        self.expect_codes()
 
     def test_unlimited_is_quiet_and_reads_back_as_a_plain_zero(self) -> None:
         hf, queue = self.strict, self.queue

@@ -93,7 +93,7 @@ class PeriodicSyncTest(unittest.TestCase):
         with (override_settings(SILENCED_SYSTEM_CHECKS=["holdfast.W001"]),
               mock.patch("holdfast_queue.django._schedule_sync.log") as log):
             self.manage({})
-        log.warning.assert_not_called()  # The server's cron_either_day is silenced separately.
+        log.warning.assert_not_called()
 
     def test_mistakes(self) -> None:
         for change, text in (({"task": "shop.tasks.say"}, "not a task"), ({"crom": 1}, "crom"),

@@ -25,6 +25,8 @@ PATHS = {
 }
 # These parts may provoke warnings, so a library that rejects those skips them.
 WITH_WARNINGS = ("features", "abilities", "handler_endings", "endings", "warnings")
+# These need a feature level that the last release lacks.
+WITH_NEW_LEVEL = ("warnings", "late_work")
 
 
 def build(language: str, folder: pathlib.Path) -> list[object]:
@@ -41,7 +43,8 @@ def build(language: str, folder: pathlib.Path) -> list[object]:
 def check_run(server: str, language: str, run: str, program: Sequence[object]) -> None:
     if (variables := PATHS[language].get(run.removeprefix("old-"))) is None:
         return
-    left_out = WITH_WARNINGS if "HOLDFAST_WARNINGS=error" in variables else ()
+    left_out = set(WITH_WARNINGS if "HOLDFAST_WARNINGS=error" in variables else ())
+    left_out.update(WITH_NEW_LEVEL if run.startswith("old-") else ())
     print(f"=== {language}: {run}", flush=True)
     library.check(server, language, ["env", *variables, *map(str, program)], long=True,
                   parts=[part for part in library.PARTS if part not in left_out])

@@ -1725,7 +1725,10 @@ type NodeInfo struct {
 	// True when the node has found the leader of every shard since it started, has caught up, and is
 	// not draining: grpc.health.v1 says SERVING. In a rolling restart, wait for it before you restart
 	// the next node.
-	Ready         bool `protobuf:"varint,10,opt,name=ready,proto3" json:"ready,omitempty"`
+	Ready bool `protobuf:"varint,10,opt,name=ready,proto3" json:"ready,omitempty"`
+	// The cluster's feature level, as far as this node knows. 0: the node has version 0.5 or older, so
+	// the level is below 10.
+	FeatureLevel  uint32 `protobuf:"varint,11,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1828,6 +1831,13 @@ func (x *NodeInfo) GetReady() bool {
 		return x.Ready
 	}
 	return false
+}
+
+func (x *NodeInfo) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
 }
 
 var File_holdfast_v1_admin_proto protoreflect.FileDescriptor
@@ -1953,7 +1963,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12#\n" +
 	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\x12\x1d\n" +
 	"\n" +
-	"state_hash\x18\x04 \x01(\x06R\tstateHash\"\xc2\x02\n" +
+	"state_hash\x18\x04 \x01(\x06R\tstateHash\"\xe7\x02\n" +
 	"\bNodeInfo\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x16\n" +
@@ -1966,7 +1976,8 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x04sync\x18\b \x01(\tR\x04sync\x12\x1a\n" +
 	"\bdraining\x18\t \x01(\bR\bdraining\x12\x14\n" +
 	"\x05ready\x18\n" +
-	" \x01(\bR\x05ready*w\n" +
+	" \x01(\bR\x05ready\x12#\n" +
+	"\rfeature_level\x18\v \x01(\rR\ffeatureLevel*w\n" +
 	"\vShardHealth\x12\x1c\n" +
 	"\x18SHARD_HEALTH_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSHARD_HEALTH_OK\x10\x01\x12\x19\n" +

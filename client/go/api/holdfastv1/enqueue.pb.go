@@ -122,8 +122,12 @@ type EnqueueRequest struct {
 	// slot's highest number and its answer. A call with a lower number does nothing, and fails with
 	// OUTCOME_FORGOTTEN. Set this field in every repeat of the call.
 	RequestIdInSlot bool `protobuf:"varint,9,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True: each job is added or refused on its own, and its result says which. `request_sequence`
+	// and `request_id_in_slot` imply that. Default: false, so the call adds all its jobs or fails.
+	// Below feature level 10, it fails only if all its jobs are refused.
+	PerJobResults bool `protobuf:"varint,10,opt,name=per_job_results,json=perJobResults,proto3" json:"per_job_results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EnqueueRequest) Reset() {
@@ -219,6 +223,13 @@ func (x *EnqueueRequest) GetRequestIdInSlot() bool {
 	return false
 }
 
+func (x *EnqueueRequest) GetPerJobResults() bool {
+	if x != nil {
+		return x.PerJobResults
+	}
+	return false
+}
+
 // From Enqueue.
 type EnqueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -230,9 +241,12 @@ type EnqueueResponse struct {
 	// know batches, and has enqueued the jobs without one.
 	BatchState BatchState `protobuf:"varint,3,opt,name=batch_state,json=batchState,proto3,enum=holdfast.v1.BatchState" json:"batch_state,omitempty"`
 	// Warnings about this call. Set by the server. Empty: none.
-	Warnings      []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// How long the request id is remembered, if it came from the HTTP header Idempotency-Key: for the
+	// queue's dedup_window, but at least 5 minutes. Set by the server. Otherwise unset.
+	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,5,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *EnqueueResponse) Reset() {
@@ -289,6 +303,13 @@ func (x *EnqueueResponse) GetBatchState() BatchState {
 func (x *EnqueueResponse) GetWarnings() []*CallWarning {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *EnqueueResponse) GetRequestIdLifetime() *durationpb.Duration {
+	if x != nil {
+		return x.RequestIdLifetime
 	}
 	return nil
 }
@@ -718,6 +739,8 @@ type EnqueuePendingRequest struct {
 	MustExist bool `protobuf:"varint,7,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,9,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
+	// As in EnqueueRequest. Default: false.
+	PerJobResults bool `protobuf:"varint,11,opt,name=per_job_results,json=perJobResults,proto3" json:"per_job_results,omitempty"`
 	// The server releases a job this long after its last renewal, because its transaction may have
 	// committed. Such a job can be a duplicate, but takes no dedup key and replaces no job.
 	// 1 s..1 h. Unset or 0: 60 s.
@@ -794,6 +817,13 @@ func (x *EnqueuePendingRequest) GetMustExist() bool {
 func (x *EnqueuePendingRequest) GetRequestIdInSlot() bool {
 	if x != nil {
 		return x.RequestIdInSlot
+	}
+	return false
+}
+
+func (x *EnqueuePendingRequest) GetPerJobResults() bool {
+	if x != nil {
+		return x.PerJobResults
 	}
 	return false
 }
@@ -1531,7 +1561,7 @@ var File_holdfast_v1_enqueue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\n" +
-	"\x19holdfast/v1/enqueue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\x8c\x03\n" +
+	"\x19holdfast/v1/enqueue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\xb4\x03\n" +
 	"\x0eEnqueueRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x14.holdfast.v1.JobSpecR\x04jobs\x12\x1d\n" +
@@ -1543,13 +1573,16 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\n" +
 	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
 	"\x11expected_revision\x18\b \x01(\x04R\x10expectedRevision\x12+\n" +
-	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\"\xd3\x01\n" +
+	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\x12&\n" +
+	"\x0fper_job_results\x18\n" +
+	" \x01(\bR\rperJobResults\"\x9e\x02\n" +
 	"\x0fEnqueueResponse\x124\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.holdfast.v1.EnqueueResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x03 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
 	"batchState\x124\n" +
-	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xce\x01\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12I\n" +
+	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"\xce\x01\n" +
 	"\rEnqueueResult\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\"\n" +
 	"\fdeduplicated\x18\x02 \x01(\bR\fdeduplicated\x12(\n" +
@@ -1581,7 +1614,7 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x128\n" +
 	"\vbatch_state\x18\x05 \x01(\x0e2\x17.holdfast.v1.BatchStateR\n" +
 	"batchState\x124\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xd4\x02\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xfc\x02\n" +
 	"\x15EnqueuePendingRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x14.holdfast.v1.JobSpecR\x04jobs\x12\x1d\n" +
@@ -1590,7 +1623,8 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12\x1d\n" +
 	"\n" +
 	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
-	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\x123\n" +
+	"\x12request_id_in_slot\x18\t \x01(\bR\x0frequestIdInSlot\x12&\n" +
+	"\x0fper_job_results\x18\v \x01(\bR\rperJobResults\x123\n" +
 	"\atimeout\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\atimeoutJ\x04\b\x05\x10\x06J\x04\b\x06\x10\aJ\x04\b\b\x10\t\"\xbc\x01\n" +
 	"\x16EnqueuePendingResponse\x124\n" +
@@ -1709,39 +1743,40 @@ var file_holdfast_v1_enqueue_proto_depIdxs = []int32{
 	3,  // 3: holdfast.v1.EnqueueResponse.results:type_name -> holdfast.v1.EnqueueResult
 	23, // 4: holdfast.v1.EnqueueResponse.batch_state:type_name -> holdfast.v1.BatchState
 	24, // 5: holdfast.v1.EnqueueResponse.warnings:type_name -> holdfast.v1.CallWarning
-	25, // 6: holdfast.v1.EnqueueResult.error:type_name -> google.rpc.Status
-	26, // 7: holdfast.v1.EnqueueResult.existing_state:type_name -> holdfast.v1.JobState
-	20, // 8: holdfast.v1.EnqueueStreamRequest.jobs:type_name -> holdfast.v1.JobSpec
-	21, // 9: holdfast.v1.EnqueueStreamRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	22, // 10: holdfast.v1.EnqueueStreamRequest.batch:type_name -> holdfast.v1.BatchSpec
-	6,  // 11: holdfast.v1.EnqueueStreamResponse.window:type_name -> holdfast.v1.EnqueueWindow
-	7,  // 12: holdfast.v1.EnqueueStreamResponse.acknowledgements:type_name -> holdfast.v1.EnqueueAcknowledgement
-	3,  // 13: holdfast.v1.EnqueueAcknowledgement.results:type_name -> holdfast.v1.EnqueueResult
-	25, // 14: holdfast.v1.EnqueueAcknowledgement.error:type_name -> google.rpc.Status
-	23, // 15: holdfast.v1.EnqueueAcknowledgement.batch_state:type_name -> holdfast.v1.BatchState
-	24, // 16: holdfast.v1.EnqueueAcknowledgement.warnings:type_name -> holdfast.v1.CallWarning
-	20, // 17: holdfast.v1.EnqueuePendingRequest.jobs:type_name -> holdfast.v1.JobSpec
-	21, // 18: holdfast.v1.EnqueuePendingRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	21, // 19: holdfast.v1.EnqueuePendingRequest.timeout:type_name -> google.protobuf.Duration
-	3,  // 20: holdfast.v1.EnqueuePendingResponse.results:type_name -> holdfast.v1.EnqueueResult
-	24, // 21: holdfast.v1.EnqueuePendingResponse.warnings:type_name -> holdfast.v1.CallWarning
-	10, // 22: holdfast.v1.SettlePendingRequest.jobs:type_name -> holdfast.v1.PendingJob
-	0,  // 23: holdfast.v1.SettlePendingRequest.action:type_name -> holdfast.v1.PendingAction
-	21, // 24: holdfast.v1.SettlePendingRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	3,  // 25: holdfast.v1.SettlePendingResponse.results:type_name -> holdfast.v1.EnqueueResult
-	21, // 26: holdfast.v1.WaitForJobRequest.wait:type_name -> google.protobuf.Duration
-	27, // 27: holdfast.v1.WaitForJobRequest.key:type_name -> holdfast.v1.JobKey
-	28, // 28: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
-	21, // 29: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	24, // 30: holdfast.v1.RerunJobResponse.warnings:type_name -> holdfast.v1.CallWarning
-	19, // 31: holdfast.v1.EditJobRequest.set_attributes:type_name -> holdfast.v1.EditJobRequest.SetAttributesEntry
-	21, // 32: holdfast.v1.EditJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	24, // 33: holdfast.v1.EditJobResponse.warnings:type_name -> holdfast.v1.CallWarning
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	21, // 6: holdfast.v1.EnqueueResponse.request_id_lifetime:type_name -> google.protobuf.Duration
+	25, // 7: holdfast.v1.EnqueueResult.error:type_name -> google.rpc.Status
+	26, // 8: holdfast.v1.EnqueueResult.existing_state:type_name -> holdfast.v1.JobState
+	20, // 9: holdfast.v1.EnqueueStreamRequest.jobs:type_name -> holdfast.v1.JobSpec
+	21, // 10: holdfast.v1.EnqueueStreamRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	22, // 11: holdfast.v1.EnqueueStreamRequest.batch:type_name -> holdfast.v1.BatchSpec
+	6,  // 12: holdfast.v1.EnqueueStreamResponse.window:type_name -> holdfast.v1.EnqueueWindow
+	7,  // 13: holdfast.v1.EnqueueStreamResponse.acknowledgements:type_name -> holdfast.v1.EnqueueAcknowledgement
+	3,  // 14: holdfast.v1.EnqueueAcknowledgement.results:type_name -> holdfast.v1.EnqueueResult
+	25, // 15: holdfast.v1.EnqueueAcknowledgement.error:type_name -> google.rpc.Status
+	23, // 16: holdfast.v1.EnqueueAcknowledgement.batch_state:type_name -> holdfast.v1.BatchState
+	24, // 17: holdfast.v1.EnqueueAcknowledgement.warnings:type_name -> holdfast.v1.CallWarning
+	20, // 18: holdfast.v1.EnqueuePendingRequest.jobs:type_name -> holdfast.v1.JobSpec
+	21, // 19: holdfast.v1.EnqueuePendingRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	21, // 20: holdfast.v1.EnqueuePendingRequest.timeout:type_name -> google.protobuf.Duration
+	3,  // 21: holdfast.v1.EnqueuePendingResponse.results:type_name -> holdfast.v1.EnqueueResult
+	24, // 22: holdfast.v1.EnqueuePendingResponse.warnings:type_name -> holdfast.v1.CallWarning
+	10, // 23: holdfast.v1.SettlePendingRequest.jobs:type_name -> holdfast.v1.PendingJob
+	0,  // 24: holdfast.v1.SettlePendingRequest.action:type_name -> holdfast.v1.PendingAction
+	21, // 25: holdfast.v1.SettlePendingRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	3,  // 26: holdfast.v1.SettlePendingResponse.results:type_name -> holdfast.v1.EnqueueResult
+	21, // 27: holdfast.v1.WaitForJobRequest.wait:type_name -> google.protobuf.Duration
+	27, // 28: holdfast.v1.WaitForJobRequest.key:type_name -> holdfast.v1.JobKey
+	28, // 29: holdfast.v1.WaitForJobResponse.job:type_name -> holdfast.v1.Job
+	21, // 30: holdfast.v1.RerunJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	24, // 31: holdfast.v1.RerunJobResponse.warnings:type_name -> holdfast.v1.CallWarning
+	19, // 32: holdfast.v1.EditJobRequest.set_attributes:type_name -> holdfast.v1.EditJobRequest.SetAttributesEntry
+	21, // 33: holdfast.v1.EditJobRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	24, // 34: holdfast.v1.EditJobResponse.warnings:type_name -> holdfast.v1.CallWarning
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_enqueue_proto_init() }

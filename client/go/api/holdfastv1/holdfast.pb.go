@@ -96,7 +96,7 @@ const (
 type KickFrom int32
 
 const (
-	// The default, BURIED_ELSE_DELAYED.
+	// The default, BURIED.
 	KickFrom_KICK_FROM_UNSPECIFIED KickFrom = 0
 	// Only buried ones if there are any, otherwise delayed ones.
 	KickFrom_KICK_FROM_BURIED_ELSE_DELAYED KickFrom = 1
@@ -544,8 +544,11 @@ type KickResponse struct {
 	// The workflows that it skipped because they sleep or wait for a timer. It stops at the 10000th,
 	// so later jobs then remain delayed too.
 	SkippedSleeping uint32 `protobuf:"varint,4,opt,name=skipped_sleeping,json=skippedSleeping,proto3" json:"skipped_sleeping,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The buried jobs that stay, because a waiting or running job has their dedup key (the guard
+	// kick_doubles_job). It stops at the 1000th, so later jobs then remain buried too.
+	SkippedDoubles uint32 `protobuf:"varint,5,opt,name=skipped_doubles,json=skippedDoubles,proto3" json:"skipped_doubles,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *KickResponse) Reset() {
@@ -602,6 +605,13 @@ func (x *KickResponse) GetWarnings() []*CallWarning {
 func (x *KickResponse) GetSkippedSleeping() uint32 {
 	if x != nil {
 		return x.SkippedSleeping
+	}
+	return 0
+}
+
+func (x *KickResponse) GetSkippedDoubles() uint32 {
+	if x != nil {
+		return x.SkippedDoubles
 	}
 	return 0
 }
@@ -1697,7 +1707,10 @@ func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
 type ResumeQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Required.
-	Queue         string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// True: ends only the holds of the queue and its groups, and leaves a pause. Default: false.
+	// Requires feature level 10.
+	OnlyHolds     bool `protobuf:"varint,2,opt,name=only_holds,json=onlyHolds,proto3" json:"only_holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1737,6 +1750,13 @@ func (x *ResumeQueueRequest) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *ResumeQueueRequest) GetOnlyHolds() bool {
+	if x != nil {
+		return x.OnlyHolds
+	}
+	return false
 }
 
 // From ResumeQueue.
@@ -2649,13 +2669,14 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12)\n" +
-	"\x10include_sleeping\x18\x06 \x01(\bR\x0fincludeSleeping\"\xac\x01\n" +
+	"\x10include_sleeping\x18\x06 \x01(\bR\x0fincludeSleeping\"\xd5\x01\n" +
 	"\fKickResponse\x12\x1f\n" +
 	"\vkicked_jobs\x18\x01 \x01(\x04R\n" +
 	"kickedJobs\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
 	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12)\n" +
-	"\x10skipped_sleeping\x18\x04 \x01(\rR\x0fskippedSleeping\"\xaa\x01\n" +
+	"\x10skipped_sleeping\x18\x04 \x01(\rR\x0fskippedSleeping\x12'\n" +
+	"\x0fskipped_doubles\x18\x05 \x01(\rR\x0eskippedDoubles\"\xaa\x01\n" +
 	"\x0fKickJobsRequest\x12\x17\n" +
 	"\ajob_ids\x18\x01 \x03(\x04R\x06jobIds\x12\x1d\n" +
 	"\n" +
@@ -2735,9 +2756,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12#\n" +
 	"\rallow_missing\x18\x03 \x01(\bR\fallowMissing\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x14\n" +
-	"\x12PauseQueueResponse\"*\n" +
+	"\x12PauseQueueResponse\"I\n" +
 	"\x12ResumeQueueRequest\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\"K\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1d\n" +
+	"\n" +
+	"only_holds\x18\x02 \x01(\bR\tonlyHolds\"K\n" +
 	"\x13ResumeQueueResponse\x124\n" +
 	"\bwarnings\x18\x01 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\";\n" +
 	"\x0fGetQueueRequest\x12\x12\n" +

@@ -823,7 +823,10 @@ type JobSpec struct {
 	// Default: none. Requires feature level 6.
 	TypedAttributes []*TypedAttribute `protobuf:"bytes,16,rep,name=typed_attributes,json=typedAttributes,proto3" json:"typed_attributes,omitempty"`
 	// Kept with the job. Not in schedules. Unset: none. Requires feature level 6.
-	Envelope      *JobEnvelope `protobuf:"bytes,17,opt,name=envelope,proto3" json:"envelope,omitempty"`
+	Envelope *JobEnvelope `protobuf:"bytes,17,opt,name=envelope,proto3" json:"envelope,omitempty"`
+	// For `holdfast backup restore --queue`. Ignored in follow-ups, schedules and pending jobs.
+	// Unset: a new job. Requires feature level 10.
+	Restored      *RestoredJob `protobuf:"bytes,18,opt,name=restored,proto3" json:"restored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -977,6 +980,135 @@ func (x *JobSpec) GetEnvelope() *JobEnvelope {
 	return nil
 }
 
+func (x *JobSpec) GetRestored() *RestoredJob {
+	if x != nil {
+		return x.Restored
+	}
+	return nil
+}
+
+// Marks a job as a copy from a backup. No guard applies to it, and its dedup_key neither makes it a
+// duplicate nor replaces a job. It takes that key, unless a job in the queue holds it with a scope.
+// Send such jobs with EnqueueRequest.per_job_results.
+type RestoredJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job is a duplicate if the queue has got one with this key in the last 30 days. Peek finds
+	// it under this key too. 1..255 bytes. Required.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The ids under which receivers know the job. At most 4. Default: none, so it gets a new one.
+	WebhookIds    []*WebhookId `protobuf:"bytes,2,rep,name=webhook_ids,json=webhookIds,proto3" json:"webhook_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredJob) Reset() {
+	*x = RestoredJob{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredJob) ProtoMessage() {}
+
+func (x *RestoredJob) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredJob.ProtoReflect.Descriptor instead.
+func (*RestoredJob) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RestoredJob) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RestoredJob) GetWebhookIds() []*WebhookId {
+	if x != nil {
+		return x.WebhookIds
+	}
+	return nil
+}
+
+// The parts of the header webhook-id that one queue sends for a job.
+type WebhookId struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The push queue's name. Required.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The cluster that first pushed the job. 0..255 letters and digits.
+	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The job's id in that cluster.
+	JobId         uint64 `protobuf:"varint,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookId) Reset() {
+	*x = WebhookId{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookId) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookId) ProtoMessage() {}
+
+func (x *WebhookId) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookId.ProtoReflect.Descriptor instead.
+func (*WebhookId) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *WebhookId) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *WebhookId) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *WebhookId) GetJobId() uint64 {
+	if x != nil {
+		return x.JobId
+	}
+	return 0
+}
+
 // A job as the server reports it. Every field is set by the server.
 type Job struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1124,7 +1256,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1268,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1281,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Job) GetId() uint64 {
@@ -1543,7 +1675,7 @@ type JobLog struct {
 
 func (x *JobLog) Reset() {
 	*x = JobLog{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1687,7 @@ func (x *JobLog) String() string {
 func (*JobLog) ProtoMessage() {}
 
 func (x *JobLog) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1700,7 @@ func (x *JobLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLog.ProtoReflect.Descriptor instead.
 func (*JobLog) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobLog) GetText() string {
@@ -1637,7 +1769,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1781,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1794,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Step) GetKind() StepKind {
@@ -1808,7 +1940,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1952,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1965,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobProgress) GetFraction() float64 {
@@ -1880,7 +2012,7 @@ type WorkResult struct {
 
 func (x *WorkResult) Reset() {
 	*x = WorkResult{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2024,7 @@ func (x *WorkResult) String() string {
 func (*WorkResult) ProtoMessage() {}
 
 func (x *WorkResult) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2037,7 @@ func (x *WorkResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkResult.ProtoReflect.Descriptor instead.
 func (*WorkResult) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WorkResult) GetValue() []byte {
@@ -1957,7 +2089,7 @@ type JobEnd struct {
 
 func (x *JobEnd) Reset() {
 	*x = JobEnd{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2101,7 @@ func (x *JobEnd) String() string {
 func (*JobEnd) ProtoMessage() {}
 
 func (x *JobEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2114,7 @@ func (x *JobEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnd.ProtoReflect.Descriptor instead.
 func (*JobEnd) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JobEnd) GetOutcome() JobOutcome {
@@ -2058,7 +2190,7 @@ type FollowUpsInQueue struct {
 
 func (x *FollowUpsInQueue) Reset() {
 	*x = FollowUpsInQueue{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2202,7 @@ func (x *FollowUpsInQueue) String() string {
 func (*FollowUpsInQueue) ProtoMessage() {}
 
 func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2215,7 @@ func (x *FollowUpsInQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUpsInQueue.ProtoReflect.Descriptor instead.
 func (*FollowUpsInQueue) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FollowUpsInQueue) GetQueue() string {
@@ -2134,7 +2266,7 @@ type FailureReport struct {
 
 func (x *FailureReport) Reset() {
 	*x = FailureReport{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2278,7 @@ func (x *FailureReport) String() string {
 func (*FailureReport) ProtoMessage() {}
 
 func (x *FailureReport) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2291,7 @@ func (x *FailureReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureReport.ProtoReflect.Descriptor instead.
 func (*FailureReport) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FailureReport) GetType() string {
@@ -2215,7 +2347,7 @@ type FailureRecord struct {
 
 func (x *FailureRecord) Reset() {
 	*x = FailureRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2359,7 @@ func (x *FailureRecord) String() string {
 func (*FailureRecord) ProtoMessage() {}
 
 func (x *FailureRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2372,7 @@ func (x *FailureRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRecord.ProtoReflect.Descriptor instead.
 func (*FailureRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FailureRecord) GetNumber() uint32 {
@@ -2318,7 +2450,7 @@ type JobCounters struct {
 
 func (x *JobCounters) Reset() {
 	*x = JobCounters{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2330,7 +2462,7 @@ func (x *JobCounters) String() string {
 func (*JobCounters) ProtoMessage() {}
 
 func (x *JobCounters) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2343,7 +2475,7 @@ func (x *JobCounters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounters.ProtoReflect.Descriptor instead.
 func (*JobCounters) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobCounters) GetReserves() uint32 {
@@ -2401,7 +2533,7 @@ type JobKey struct {
 
 func (x *JobKey) Reset() {
 	*x = JobKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2413,7 +2545,7 @@ func (x *JobKey) String() string {
 func (*JobKey) ProtoMessage() {}
 
 func (x *JobKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2426,7 +2558,7 @@ func (x *JobKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobKey.ProtoReflect.Descriptor instead.
 func (*JobKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobKey) GetQueue() string {
@@ -2473,7 +2605,7 @@ type WorkerIdentity struct {
 
 func (x *WorkerIdentity) Reset() {
 	*x = WorkerIdentity{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2485,7 +2617,7 @@ func (x *WorkerIdentity) String() string {
 func (*WorkerIdentity) ProtoMessage() {}
 
 func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2498,7 +2630,7 @@ func (x *WorkerIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerIdentity.ProtoReflect.Descriptor instead.
 func (*WorkerIdentity) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WorkerIdentity) GetName() string {
@@ -2537,7 +2669,7 @@ type JobHolder struct {
 
 func (x *JobHolder) Reset() {
 	*x = JobHolder{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2681,7 @@ func (x *JobHolder) String() string {
 func (*JobHolder) ProtoMessage() {}
 
 func (x *JobHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2694,7 @@ func (x *JobHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobHolder.ProtoReflect.Descriptor instead.
 func (*JobHolder) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobHolder) GetNodeId() uint64 {
@@ -2620,7 +2752,7 @@ type JobFilter struct {
 
 func (x *JobFilter) Reset() {
 	*x = JobFilter{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2764,7 @@ func (x *JobFilter) String() string {
 func (*JobFilter) ProtoMessage() {}
 
 func (x *JobFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2777,7 @@ func (x *JobFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
 func (*JobFilter) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *JobFilter) GetAttributes() map[string]string {
@@ -2761,7 +2893,7 @@ type JobOrigin struct {
 
 func (x *JobOrigin) Reset() {
 	*x = JobOrigin{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2773,7 +2905,7 @@ func (x *JobOrigin) String() string {
 func (*JobOrigin) ProtoMessage() {}
 
 func (x *JobOrigin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2786,7 +2918,7 @@ func (x *JobOrigin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOrigin.ProtoReflect.Descriptor instead.
 func (*JobOrigin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JobOrigin) GetQueue() string {
@@ -2877,7 +3009,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +3021,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +3034,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FollowUp) GetQueue() string {
@@ -2955,7 +3087,7 @@ type BatchSpec struct {
 
 func (x *BatchSpec) Reset() {
 	*x = BatchSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3099,7 @@ func (x *BatchSpec) String() string {
 func (*BatchSpec) ProtoMessage() {}
 
 func (x *BatchSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3112,7 @@ func (x *BatchSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSpec.ProtoReflect.Descriptor instead.
 func (*BatchSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BatchSpec) GetName() string {
@@ -3060,7 +3192,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3204,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3217,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Batch) GetQueue() string {
@@ -3188,7 +3320,7 @@ type TypedAttribute struct {
 
 func (x *TypedAttribute) Reset() {
 	*x = TypedAttribute{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3332,7 @@ func (x *TypedAttribute) String() string {
 func (*TypedAttribute) ProtoMessage() {}
 
 func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3345,7 @@ func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypedAttribute.ProtoReflect.Descriptor instead.
 func (*TypedAttribute) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TypedAttribute) GetName() string {
@@ -3247,14 +3379,16 @@ type JobEnvelope struct {
 	TraceHeader string `protobuf:"bytes,2,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
 	// The id from which the producer derived the dedup_key. It deduplicates nothing by itself. 0..255
 	// bytes. Set by the producer.
-	DedupId       string `protobuf:"bytes,3,opt,name=dedup_id,json=dedupId,proto3" json:"dedup_id,omitempty"`
+	DedupId string `protobuf:"bytes,3,opt,name=dedup_id,json=dedupId,proto3" json:"dedup_id,omitempty"`
+	// RestoredJob.key. Set by the server, and ignored in requests. Empty: none.
+	RestoreKey    string `protobuf:"bytes,4,opt,name=restore_key,json=restoreKey,proto3" json:"restore_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobEnvelope) Reset() {
 	*x = JobEnvelope{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3400,7 @@ func (x *JobEnvelope) String() string {
 func (*JobEnvelope) ProtoMessage() {}
 
 func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3413,7 @@ func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnvelope.ProtoReflect.Descriptor instead.
 func (*JobEnvelope) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobEnvelope) GetSender() string {
@@ -3303,6 +3437,13 @@ func (x *JobEnvelope) GetDedupId() string {
 	return ""
 }
 
+func (x *JobEnvelope) GetRestoreKey() string {
+	if x != nil {
+		return x.RestoreKey
+	}
+	return ""
+}
+
 // Says that a call has succeeded, but probably does not do what its author meant. Show it to the
 // user. See holdfast.proto on warnings. Set by the server.
 type CallWarning struct {
@@ -3319,7 +3460,7 @@ type CallWarning struct {
 
 func (x *CallWarning) Reset() {
 	*x = CallWarning{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3331,7 +3472,7 @@ func (x *CallWarning) String() string {
 func (*CallWarning) ProtoMessage() {}
 
 func (x *CallWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3344,7 +3485,7 @@ func (x *CallWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallWarning.ProtoReflect.Descriptor instead.
 func (*CallWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CallWarning) GetCode() string {
@@ -3375,7 +3516,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"4\n" +
 	"\x05Lease\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\x04R\x05token\"\xff\x06\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\"\xb5\a\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x1f\n" +
 	"\bpriority\x18\x02 \x01(\rH\x00R\bpriority\x88\x01\x01\x12/\n" +
@@ -3397,11 +3538,21 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06run_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\x05runAt\x126\n" +
 	"\tmax_delay\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\bmaxDelay\x12F\n" +
 	"\x10typed_attributes\x18\x10 \x03(\v2\x1b.holdfast.v1.TypedAttributeR\x0ftypedAttributes\x124\n" +
-	"\benvelope\x18\x11 \x01(\v2\x18.holdfast.v1.JobEnvelopeR\benvelope\x1a=\n" +
+	"\benvelope\x18\x11 \x01(\v2\x18.holdfast.v1.JobEnvelopeR\benvelope\x124\n" +
+	"\brestored\x18\x12 \x01(\v2\x18.holdfast.v1.RestoredJobR\brestored\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\x95\x13\n" +
+	"\t_priority\"X\n" +
+	"\vRestoredJob\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x127\n" +
+	"\vwebhook_ids\x18\x02 \x03(\v2\x16.holdfast.v1.WebhookIdR\n" +
+	"webhookIds\"W\n" +
+	"\tWebhookId\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x15\n" +
+	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\"\x95\x13\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -3627,11 +3778,13 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0eTypedAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\fR\x05value\"c\n" +
+	"\x05value\x18\x03 \x01(\fR\x05value\"\x84\x01\n" +
 	"\vJobEnvelope\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\tR\x06sender\x12!\n" +
 	"\ftrace_header\x18\x02 \x01(\tR\vtraceHeader\x12\x19\n" +
-	"\bdedup_id\x18\x03 \x01(\tR\adedupId\"Q\n" +
+	"\bdedup_id\x18\x03 \x01(\tR\adedupId\x12\x1f\n" +
+	"\vrestore_key\x18\x04 \x01(\tR\n" +
+	"restoreKey\"Q\n" +
 	"\vCallWarning\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
@@ -3726,7 +3879,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
@@ -3740,111 +3893,115 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(BatchState)(0),               // 9: holdfast.v1.BatchState
 	(*Lease)(nil),                 // 10: holdfast.v1.Lease
 	(*JobSpec)(nil),               // 11: holdfast.v1.JobSpec
-	(*Job)(nil),                   // 12: holdfast.v1.Job
-	(*JobLog)(nil),                // 13: holdfast.v1.JobLog
-	(*Step)(nil),                  // 14: holdfast.v1.Step
-	(*JobProgress)(nil),           // 15: holdfast.v1.JobProgress
-	(*WorkResult)(nil),            // 16: holdfast.v1.WorkResult
-	(*JobEnd)(nil),                // 17: holdfast.v1.JobEnd
-	(*FollowUpsInQueue)(nil),      // 18: holdfast.v1.FollowUpsInQueue
-	(*FailureReport)(nil),         // 19: holdfast.v1.FailureReport
-	(*FailureRecord)(nil),         // 20: holdfast.v1.FailureRecord
-	(*JobCounters)(nil),           // 21: holdfast.v1.JobCounters
-	(*JobKey)(nil),                // 22: holdfast.v1.JobKey
-	(*WorkerIdentity)(nil),        // 23: holdfast.v1.WorkerIdentity
-	(*JobHolder)(nil),             // 24: holdfast.v1.JobHolder
-	(*JobFilter)(nil),             // 25: holdfast.v1.JobFilter
-	(*JobOrigin)(nil),             // 26: holdfast.v1.JobOrigin
-	(*FollowUp)(nil),              // 27: holdfast.v1.FollowUp
-	(*BatchSpec)(nil),             // 28: holdfast.v1.BatchSpec
-	(*Batch)(nil),                 // 29: holdfast.v1.Batch
-	(*TypedAttribute)(nil),        // 30: holdfast.v1.TypedAttribute
-	(*JobEnvelope)(nil),           // 31: holdfast.v1.JobEnvelope
-	(*CallWarning)(nil),           // 32: holdfast.v1.CallWarning
-	nil,                           // 33: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 34: holdfast.v1.Job.AttributesEntry
-	nil,                           // 35: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 37: google.protobuf.Timestamp
+	(*RestoredJob)(nil),           // 12: holdfast.v1.RestoredJob
+	(*WebhookId)(nil),             // 13: holdfast.v1.WebhookId
+	(*Job)(nil),                   // 14: holdfast.v1.Job
+	(*JobLog)(nil),                // 15: holdfast.v1.JobLog
+	(*Step)(nil),                  // 16: holdfast.v1.Step
+	(*JobProgress)(nil),           // 17: holdfast.v1.JobProgress
+	(*WorkResult)(nil),            // 18: holdfast.v1.WorkResult
+	(*JobEnd)(nil),                // 19: holdfast.v1.JobEnd
+	(*FollowUpsInQueue)(nil),      // 20: holdfast.v1.FollowUpsInQueue
+	(*FailureReport)(nil),         // 21: holdfast.v1.FailureReport
+	(*FailureRecord)(nil),         // 22: holdfast.v1.FailureRecord
+	(*JobCounters)(nil),           // 23: holdfast.v1.JobCounters
+	(*JobKey)(nil),                // 24: holdfast.v1.JobKey
+	(*WorkerIdentity)(nil),        // 25: holdfast.v1.WorkerIdentity
+	(*JobHolder)(nil),             // 26: holdfast.v1.JobHolder
+	(*JobFilter)(nil),             // 27: holdfast.v1.JobFilter
+	(*JobOrigin)(nil),             // 28: holdfast.v1.JobOrigin
+	(*FollowUp)(nil),              // 29: holdfast.v1.FollowUp
+	(*BatchSpec)(nil),             // 30: holdfast.v1.BatchSpec
+	(*Batch)(nil),                 // 31: holdfast.v1.Batch
+	(*TypedAttribute)(nil),        // 32: holdfast.v1.TypedAttribute
+	(*JobEnvelope)(nil),           // 33: holdfast.v1.JobEnvelope
+	(*CallWarning)(nil),           // 34: holdfast.v1.CallWarning
+	nil,                           // 35: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 36: holdfast.v1.Job.AttributesEntry
+	nil,                           // 37: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 38: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	36, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	36, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	36, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	33, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	36, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	38, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	38, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	38, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	35, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	38, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
 	7,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
 	8,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	36, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	37, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	36, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
-	30, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	31, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
-	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	34, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
-	10, // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	37, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	36, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	37, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	37, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	37, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	37, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
-	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
-	21, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	36, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
-	20, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
-	24, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
-	26, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
-	29, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	37, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	37, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	15, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
-	17, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
-	30, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
-	31, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
-	37, // 34: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
-	14, // 35: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
-	37, // 36: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
-	37, // 37: holdfast.v1.Job.pending_until:type_name -> google.protobuf.Timestamp
-	13, // 38: holdfast.v1.Job.log:type_name -> holdfast.v1.JobLog
-	37, // 39: holdfast.v1.JobLog.time:type_name -> google.protobuf.Timestamp
-	3,  // 40: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
-	16, // 41: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
-	36, // 42: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
-	37, // 43: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
-	5,  // 44: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
-	19, // 45: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
-	37, // 46: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
-	27, // 47: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
-	37, // 48: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	4,  // 49: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	5,  // 50: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	37, // 51: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	16, // 52: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	37, // 53: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	18, // 54: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
-	6,  // 55: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	37, // 56: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	37, // 57: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	23, // 58: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	35, // 59: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	5,  // 60: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	37, // 61: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	37, // 62: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 63: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	37, // 64: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
-	11, // 65: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	27, // 66: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	27, // 67: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	36, // 68: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	9,  // 69: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	37, // 70: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	37, // 71: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	72, // [72:72] is the sub-list for method output_type
-	72, // [72:72] is the sub-list for method input_type
-	72, // [72:72] is the sub-list for extension type_name
-	72, // [72:72] is the sub-list for extension extendee
-	0,  // [0:72] is the sub-list for field type_name
+	38, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	39, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	38, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	32, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	33, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
+	12, // 12: holdfast.v1.JobSpec.restored:type_name -> holdfast.v1.RestoredJob
+	13, // 13: holdfast.v1.RestoredJob.webhook_ids:type_name -> holdfast.v1.WebhookId
+	0,  // 14: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
+	36, // 15: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	10, // 16: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
+	39, // 17: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	38, // 18: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	39, // 19: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	39, // 20: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	39, // 21: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	39, // 22: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	1,  // 23: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
+	23, // 24: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
+	38, // 25: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	22, // 26: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
+	26, // 27: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
+	28, // 28: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
+	31, // 29: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
+	39, // 30: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	39, // 31: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	17, // 32: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
+	19, // 33: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
+	32, // 34: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	33, // 35: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
+	39, // 36: holdfast.v1.Job.suspend_time:type_name -> google.protobuf.Timestamp
+	16, // 37: holdfast.v1.Job.steps:type_name -> holdfast.v1.Step
+	39, // 38: holdfast.v1.Job.wake_time:type_name -> google.protobuf.Timestamp
+	39, // 39: holdfast.v1.Job.pending_until:type_name -> google.protobuf.Timestamp
+	15, // 40: holdfast.v1.Job.log:type_name -> holdfast.v1.JobLog
+	39, // 41: holdfast.v1.JobLog.time:type_name -> google.protobuf.Timestamp
+	3,  // 42: holdfast.v1.Step.kind:type_name -> holdfast.v1.StepKind
+	18, // 43: holdfast.v1.Step.result:type_name -> holdfast.v1.WorkResult
+	38, // 44: holdfast.v1.Step.delay:type_name -> google.protobuf.Duration
+	39, // 45: holdfast.v1.Step.time:type_name -> google.protobuf.Timestamp
+	5,  // 46: holdfast.v1.Step.outcome:type_name -> holdfast.v1.JobOutcome
+	21, // 47: holdfast.v1.Step.failure:type_name -> holdfast.v1.FailureReport
+	39, // 48: holdfast.v1.Step.due_time:type_name -> google.protobuf.Timestamp
+	29, // 49: holdfast.v1.Step.on_abort:type_name -> holdfast.v1.FollowUp
+	39, // 50: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	4,  // 51: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	5,  // 52: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	39, // 53: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	18, // 54: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	39, // 55: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	20, // 56: holdfast.v1.JobEnd.follow_ups:type_name -> holdfast.v1.FollowUpsInQueue
+	6,  // 57: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	39, // 58: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	39, // 59: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	25, // 60: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	37, // 61: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	5,  // 62: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	39, // 63: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	39, // 64: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 65: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	39, // 66: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	11, // 67: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	29, // 68: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	29, // 69: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	38, // 70: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	9,  // 71: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	39, // 72: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	39, // 73: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	74, // [74:74] is the sub-list for method output_type
+	74, // [74:74] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -3853,14 +4010,14 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

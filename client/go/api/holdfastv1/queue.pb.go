@@ -78,17 +78,21 @@ func (ExpiryAction) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{0}
 }
 
-// When a reserved job ends after DeleteJobs or CancelBatch. A purge always ends it at once.
+// When a reserved job ends after DeleteJobs, CancelBatch or PurgeQueue.
 type CancelMode int32
 
 const (
-	// In UpdateQueue: the default, NOW. Never in answers.
+	// The default, AUTO.
 	CancelMode_CANCEL_MODE_UNSPECIFIED CancelMode = 0
-	// At once, although its handler may still be running.
+	// At once, although its handler may still be running. Below feature level 10, this sets AUTO.
 	CancelMode_CANCEL_MODE_NOW CancelMode = 1
 	// When its lease ends. Until then it counts towards its group, its batch and max_reserved. Any
 	// settlement but a touch ends it as cancelled, adds no follow-ups, and fails with JOB_NOT_FOUND.
 	CancelMode_CANCEL_MODE_WAIT CancelMode = 2
+	// As WAIT if the queue has a max_reserved, or if the job has a group and the queue is ordered or
+	// has a group_max_reserved. Otherwise, and below feature level 10, as NOW. Responses have
+	// UNSPECIFIED instead.
+	CancelMode_CANCEL_MODE_AUTO CancelMode = 3
 )
 
 // Enum value maps for CancelMode.
@@ -97,11 +101,13 @@ var (
 		0: "CANCEL_MODE_UNSPECIFIED",
 		1: "CANCEL_MODE_NOW",
 		2: "CANCEL_MODE_WAIT",
+		3: "CANCEL_MODE_AUTO",
 	}
 	CancelMode_value = map[string]int32{
 		"CANCEL_MODE_UNSPECIFIED": 0,
 		"CANCEL_MODE_NOW":         1,
 		"CANCEL_MODE_WAIT":        2,
+		"CANCEL_MODE_AUTO":        3,
 	}
 )
 
@@ -519,7 +525,7 @@ type Queue struct {
 	// When the options last changed, from feature level 6 on. Otherwise create_time. Set by the
 	// server.
 	UpdateTime *timestamppb.Timestamp `protobuf:"bytes,34,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
-	// When the cancel of a reserved job takes effect. Default: NOW. Requires feature level 7.
+	// When the cancel of a reserved job takes effect. Default: AUTO. Requires feature level 7.
 	// Option; mask path "cancel_mode".
 	CancelMode CancelMode `protobuf:"varint,35,opt,name=cancel_mode,json=cancelMode,proto3,enum=holdfast.v1.CancelMode" json:"cancel_mode,omitempty"`
 	// The shard that holds the queue, from 0. It follows from the name and the number of shards, so
@@ -2038,12 +2044,13 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\fExpiryAction\x12\x1d\n" +
 	"\x19EXPIRY_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EXPIRY_ACTION_BURY\x10\x01\x12\x18\n" +
-	"\x14EXPIRY_ACTION_DELETE\x10\x02*T\n" +
+	"\x14EXPIRY_ACTION_DELETE\x10\x02*j\n" +
 	"\n" +
 	"CancelMode\x12\x1b\n" +
 	"\x17CANCEL_MODE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCANCEL_MODE_NOW\x10\x01\x12\x14\n" +
-	"\x10CANCEL_MODE_WAIT\x10\x02*u\n" +
+	"\x10CANCEL_MODE_WAIT\x10\x02\x12\x14\n" +
+	"\x10CANCEL_MODE_AUTO\x10\x03*u\n" +
 	"\fGroupFailure\x12\x1d\n" +
 	"\x19GROUP_FAILURE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12GROUP_FAILURE_NEXT\x10\x01\x12\x16\n" +

@@ -678,8 +678,12 @@ type BuryRequest struct {
 	Failure *FailureReport `protobuf:"bytes,5,opt,name=failure,proto3" json:"failure,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,6,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True: the jobs have failed the last attempt that their worker allows. They count a failure, and
+	// end as after the queue's max_attempts, so they can become dead letters. Default: false. Ignored
+	// below feature level 10.
+	AttemptsExhausted bool `protobuf:"varint,7,opt,name=attempts_exhausted,json=attemptsExhausted,proto3" json:"attempts_exhausted,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *BuryRequest) Reset() {
@@ -750,6 +754,13 @@ func (x *BuryRequest) GetFailure() *FailureReport {
 func (x *BuryRequest) GetRequestIdInSlot() bool {
 	if x != nil {
 		return x.RequestIdInSlot
+	}
+	return false
+}
+
+func (x *BuryRequest) GetAttemptsExhausted() bool {
+	if x != nil {
+		return x.AttemptsExhausted
 	}
 	return false
 }
@@ -965,9 +976,11 @@ type CompleteRequest struct {
 	// below `seen_steps`. They replace `unread_messages`. A restart keeps these rows, so `steps` must
 	// have no MESSAGE. With DELETE, those that were sent with or_enqueue move to a new job. Empty: a
 	// restart keeps only its `steps`, and DELETE drops all. Requires Job.allows_unread_rows.
-	UnreadRows    []uint32 `protobuf:"varint,18,rep,packed,name=unread_rows,json=unreadRows,proto3" json:"unread_rows,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UnreadRows []uint32 `protobuf:"varint,18,rep,packed,name=unread_rows,json=unreadRows,proto3" json:"unread_rows,omitempty"`
+	// As in BuryRequest. Requires the mode BURY. Default: false.
+	AttemptsExhausted bool `protobuf:"varint,19,opt,name=attempts_exhausted,json=attemptsExhausted,proto3" json:"attempts_exhausted,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CompleteRequest) Reset() {
@@ -1124,6 +1137,13 @@ func (x *CompleteRequest) GetUnreadRows() []uint32 {
 		return x.UnreadRows
 	}
 	return nil
+}
+
+func (x *CompleteRequest) GetAttemptsExhausted() bool {
+	if x != nil {
+		return x.AttemptsExhausted
+	}
+	return false
 }
 
 // The events that end a suspension. The first one counts. A TIMER row in the same request is such
@@ -2081,7 +2101,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\x03log\x18\x05 \x01(\tR\x03log\"y\n" +
 	"\rTouchResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x124\n" +
-	"\bwarnings\x18\x02 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xb4\x02\n" +
+	"\bwarnings\x18\x02 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xe3\x02\n" +
 	"\vBuryRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12\x1f\n" +
 	"\bpriority\x18\x02 \x01(\rH\x00R\bpriority\x88\x01\x01\x12\x1d\n" +
@@ -2089,7 +2109,8 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x124\n" +
 	"\afailure\x18\x05 \x01(\v2\x1a.holdfast.v1.FailureReportR\afailure\x12+\n" +
-	"\x12request_id_in_slot\x18\x06 \x01(\bR\x0frequestIdInSlotB\v\n" +
+	"\x12request_id_in_slot\x18\x06 \x01(\bR\x0frequestIdInSlot\x12-\n" +
+	"\x12attempts_exhausted\x18\a \x01(\bR\x11attemptsExhaustedB\v\n" +
 	"\t_priority\"\x94\x01\n" +
 	"\fBuryResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
@@ -2102,7 +2123,7 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\n" +
 	"ready_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\treadyTime\x12B\n" +
 	"\x0flease_remaining\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x0eleaseRemaining\x12)\n" +
-	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xce\x06\n" +
+	"\x10cancel_requested\x18\x06 \x01(\bR\x0fcancelRequested\"\xfd\x06\n" +
 	"\x0fCompleteRequest\x12(\n" +
 	"\x05lease\x18\x01 \x01(\v2\x12.holdfast.v1.LeaseR\x05lease\x12-\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x19.holdfast.v1.CompleteModeR\x04mode\x124\n" +
@@ -2126,7 +2147,8 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\bprogress\x18\x10 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12,\n" +
 	"\x0funread_messages\x18\x11 \x01(\rH\x00R\x0eunreadMessages\x88\x01\x01\x12\x1f\n" +
 	"\vunread_rows\x18\x12 \x03(\rR\n" +
-	"unreadRowsB\x12\n" +
+	"unreadRows\x12-\n" +
+	"\x12attempts_exhausted\x18\x13 \x01(\bR\x11attemptsExhaustedB\x12\n" +
 	"\x10_unread_messages\"p\n" +
 	"\x04Wait\x12#\n" +
 	"\ropen_children\x18\x01 \x01(\rR\fopenChildren\x12\x1d\n" +

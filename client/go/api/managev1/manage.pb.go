@@ -505,7 +505,7 @@ type Problem struct {
 	// For queues: queue_no_workers, queue_late, queue_failing, queue_buried, queue_growing,
 	// queue_paused, queue_held, queue_groups_stopped, queue_groups_paused, queue_expiring,
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
-	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched, worker_on_topic,
+	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched,
 	// group_suspended, group_full, workflow_stranded, workers_too_old, queue_awaits_answers,
 	// queue_dead_letters, subscriber_failing or schedule_doubtful.
 	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,

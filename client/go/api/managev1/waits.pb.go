@@ -170,7 +170,7 @@ type WaitCause struct {
 	// subscriber_down, subscriber_held, complete_waits, no_worker, workers_busy, jobs_ahead, running,
 	// cancelling, awaits_ack, target_full, too_large, target_refuses, in_transit, batch_open,
 	// children, child_missing, sleep, group_suspended, standby_slow, subscriber_behind, timer,
-	// message, answer, workers_too_old, descendants, pending, group_full, job_returns,
+	// message, answer, workers_too_old, descendants, pending, group_full, job_returns, topic,
 	// subscriber_failing. More may be added. A job that waits for children has one cause `children`
 	// for each level of its workflow, and then those of the deepest child.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`

@@ -32,7 +32,8 @@ type PushMode int32
 const (
 	// The same as PUSH_MODE_MULTICAST.
 	PushMode_PUSH_MODE_UNSPECIFIED PushMode = 0
-	// Each of them. The job is done when all have it.
+	// Each of them. The job is done when all have it. Subscribers with the same queue, or the same
+	// URL, headers and secrets, get one copy together, unless the queue has `ironmq`.
 	PushMode_PUSH_MODE_MULTICAST PushMode = 1
 	// One of them. They are tried in turn until one succeeds.
 	PushMode_PUSH_MODE_UNICAST PushMode = 2
@@ -146,7 +147,8 @@ const (
 	PushState_PUSH_STATE_DONE PushState = 3
 	// Its attempts are exhausted, or a retry cannot help.
 	PushState_PUSH_STATE_FAILED PushState = 4
-	// The job does not match its filter. A job that is still in its queue follows a new filter.
+	// The job does not match its filter, or another subscriber delivers it to the same target. A job
+	// that is still in its queue follows a new filter.
 	PushState_PUSH_STATE_SKIPPED PushState = 5
 )
 
@@ -202,11 +204,13 @@ type Subscriber struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unique within the queue: 1..200 bytes of printable ASCII. Empty: the queue's name, or the URL
 	// without its credentials and query. Metrics, logs and failure records show a hash in place of
-	// the path.
+	// the path. Without the permission manage, so do all responses.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// An http or https URL of at most 2048 bytes, which gets a POST with the job's body.
+	// An http or https URL of at most 2048 bytes, which gets a POST with the job's body. Without the
+	// permission manage, responses show a hash in place of the path.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// Another queue, which gets one copy of each job. The jobs of a group arrive there in order.
+	// Another queue, which gets one copy of each job. The jobs of a group arrive there in order. The
+	// copies get its SQS DelaySeconds.
 	Queue string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
 	// At most 32 further headers for each request. Only with `url`.
 	Headers map[string]string `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -481,7 +485,7 @@ type PushSettings struct {
 	AckLater bool `protobuf:"varint,3,opt,name=ack_later,json=ackLater,proto3" json:"ack_later,omitempty"`
 	// How long the receiver has for that. 1 s..30 days. Unset or 0: the job's lease length.
 	AckTime *durationpb.Duration `protobuf:"bytes,4,opt,name=ack_time,json=ackTime,proto3" json:"ack_time,omitempty"`
-	// How long one request may take. 10 ms..1 hour. Unset or 0: 10 s.
+	// How long one request may take. 10 ms..1 hour. Unset or 0: 30 s.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// The most requests in flight to one subscriber. See `pace`. 1..1000. Default and 0: 32.
 	Concurrency uint32 `protobuf:"varint,6,opt,name=concurrency,proto3" json:"concurrency,omitempty"`

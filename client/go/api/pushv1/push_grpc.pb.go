@@ -36,13 +36,16 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // A push queue sends each job to its subscribers, so it needs no worker. Its retry policy applies
-// to each subscriber separately.
+// to each subscriber separately. From feature level 10, no worker gets its jobs while it has
+// subscribers.
 //
 // Errors carry the same details as those of holdfast.v1. Changes need feature level 6.
 type PushClient interface {
 	// Turns pushing on or changes its settings, and creates the queue if necessary. The first call
 	// makes a random secret, unless it gives one. The caller also needs the permission to work on the
 	// queue, and to enqueue in each queue that subscribes and in the error queue.
+	// WARNING_REJECTED: a guard has stopped the change, for example because it drops a subscriber or
+	// a header, or narrows or removes a filter.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	UpdatePush(ctx context.Context, in *UpdatePushRequest, opts ...grpc.CallOption) (*UpdatePushResponse, error)
@@ -50,6 +53,7 @@ type PushClient interface {
 	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
 	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
 	// subscriber's queue. UNAVAILABLE: too many others have changed the settings meanwhile; retry.
+	// WARNING_REJECTED: as for UpdatePush.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	PutSubscriber(ctx context.Context, in *PutSubscriberRequest, opts ...grpc.CallOption) (*PutSubscriberResponse, error)
@@ -189,13 +193,16 @@ func (c *pushClient) AckPush(ctx context.Context, in *AckPushRequest, opts ...gr
 // for forward compatibility.
 //
 // A push queue sends each job to its subscribers, so it needs no worker. Its retry policy applies
-// to each subscriber separately.
+// to each subscriber separately. From feature level 10, no worker gets its jobs while it has
+// subscribers.
 //
 // Errors carry the same details as those of holdfast.v1. Changes need feature level 6.
 type PushServer interface {
 	// Turns pushing on or changes its settings, and creates the queue if necessary. The first call
 	// makes a random secret, unless it gives one. The caller also needs the permission to work on the
 	// queue, and to enqueue in each queue that subscribes and in the error queue.
+	// WARNING_REJECTED: a guard has stopped the change, for example because it drops a subscriber or
+	// a header, or narrows or removes a filter.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	UpdatePush(context.Context, *UpdatePushRequest) (*UpdatePushResponse, error)
@@ -203,6 +210,7 @@ type PushServer interface {
 	// Concurrent calls do not overwrite each other. Turns pushing on and creates the queue if
 	// necessary. The caller also needs the permission to work on the queue, and to enqueue in the
 	// subscriber's queue. UNAVAILABLE: too many others have changed the settings meanwhile; retry.
+	// WARNING_REJECTED: as for UpdatePush.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue
 	PutSubscriber(context.Context, *PutSubscriberRequest) (*PutSubscriberResponse, error)

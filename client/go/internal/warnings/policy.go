@@ -7,21 +7,26 @@ import (
 	"strings"
 )
 
-// Header is the request header that lists the codes to reject.
-const Header = "holdfast-reject-warnings"
+// The request headers that list the codes to reject, and the guards to let pass.
+const rejectHeader, acceptHeader = "holdfast-reject-warnings", "holdfast-accept"
 
-// Policy holds a client's two settings. It never changes.
+// Policy holds a client's settings. It never changes.
 type Policy struct {
 	strict   bool
 	silenced []string
-	header   string
+	headers  map[string]string
 }
 
-// NewPolicy ignores case and spaces in the codes. An entry may list several, with commas.
+// NewPolicy takes the codes that are silenced or accepted, which has the same effect. It ignores
+// case and spaces in them. An entry may list several, with commas.
 func NewPolicy(strict bool, silenced []string) *Policy {
-	p := &Policy{strict: strict}
+	p := &Policy{strict: strict, headers: map[string]string{}}
 	for code := range strings.SplitSeq(strings.Join(silenced, ","), ",") {
-		p.silenced = append(p.silenced, strings.ToLower(strings.TrimSpace(code)))
+		code = strings.ToLower(strings.TrimSpace(code))
+		// Other text could make the header invalid.
+		if code != "" && strings.Trim(code, "abcdefghijklmnopqrstuvwxyz0123456789_") == "" {
+			p.silenced = append(p.silenced, code)
+		}
 	}
 	var rejected []string
 	for _, kind := range Kinds {
@@ -29,20 +34,30 @@ func NewPolicy(strict bool, silenced []string) *Policy {
 			rejected = append(rejected, kind.Code)
 		}
 	}
-	p.header = strings.Join(rejected, ",")
+	for name, codes := range map[string][]string{rejectHeader: rejected, acceptHeader: p.silenced} {
+		if len(codes) > 0 {
+			p.headers[name] = strings.Join(codes, ",")
+		}
+	}
 	return p
 }
 
 // Silences reports whether a code is neither logged nor rejected.
 func (p *Policy) Silences(code string) bool { return slices.Contains(p.silenced, code) }
 
-// Rejects reports whether a call with this warning must fail.
+// Guards reports whether the code is a guard that the client has not accepted.
+func (p *Policy) Guards(kind Kind) bool { return kind.Guard && !p.Silences(kind.Code) }
+
+// Rejects reports whether the client's mode makes a call with this warning fail.
 func (p *Policy) Rejects(kind Kind) bool {
 	return p.strict && kind.Rejectable && !p.Silences(kind.Code)
 }
 
-// HeaderValue returns the value of [Header], or "" if the server should reject nothing.
-func (p *Policy) HeaderValue() string { return p.header }
+// RejectsCalls reports whether the headers ask the server to reject any warning.
+func (p *Policy) RejectsCalls() bool { return p.headers[rejectHeader] != "" }
+
+// Headers returns the request headers that pass the policy to the server. Do not change the map.
+func (p *Policy) Headers() map[string]string { return p.headers }
 
 type toleranceKey struct{}
 

@@ -455,10 +455,10 @@ export class Client {
   // Single jobs and their leases
 
   /**
-   * Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. It ends the sleeps
-   * of workflows only with `includeSleeping`.
+   * Makes up to `maxJobs` buried jobs ready. A job stays buried if an unfinished one has its dedup
+   * key; see the guard `kick_doubles_job`.
    */
-  kick(queue: string, maxJobs: number, options?: { includeSleeping?: boolean }): Promise<number> {
+  kick(queue: string, maxJobs: number, options?: jobCalls.KickOptions): Promise<number> {
     return jobCalls.kick(this, queue, maxJobs, options);
   }
 

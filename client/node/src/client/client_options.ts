@@ -43,6 +43,8 @@ export interface ClientOptions {
   warnings?: 'warn' | 'error' | undefined;
   /** The codes that are neither logged nor rejected. By default HOLDFAST_SILENCE_WARNINGS. */
   silenceWarnings?: readonly string[] | undefined;
+  /** The codes of guards that must not reject a call. By default HOLDFAST_ACCEPT. */
+  accept?: readonly string[] | undefined;
 }
 
 /** Other libraries' ways to ask for TLS, and the parts of `tls` outside their object. */
@@ -94,6 +96,7 @@ export const CLIENT_OPTIONS = new OptionNames<ClientOptions>(
     'onEvent',
     'warnings',
     'silenceWarnings',
+    'accept',
   ],
   CLIENT_HINTS,
 );

@@ -95,8 +95,11 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
       return toUint64(value, name);
     case 'bool':
       return toFlag(value, name);
-    case 'choice':
-      return oneOf(value, name, Object.fromEntries(option.words.map((word, i) => [word, i + 1])));
+    case 'choice': {
+      // An older server knows 0 too.
+      const numbers = option.words.map((word, i) => [word, word === 'auto' ? 0 : i + 1] as const);
+      return oneOf(value, name, Object.fromEntries(numbers));
+    }
     case 'text':
       return toText(value, name);
     case 'retry':

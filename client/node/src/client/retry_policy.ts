@@ -106,7 +106,7 @@ async function followedPolicy(service: Service, name: string): Promise<PolicyMes
 }
 
 /**
- * Fills in the unset parts. The empty policy stays empty.
+ * Fills in the unset parts. The empty policy has no backoff.
  * @internal
  */
 export async function completePolicy(
@@ -115,7 +115,10 @@ export async function completePolicy(
   given: PolicyMessage,
 ): Promise<PolicyMessage> {
   const set = Object.entries(given).filter(([, value]) => value !== undefined);
-  if (Object.keys(given).length === 0 || set.length === OPTIONS.known.length) return given;
+  // The server would let an unset backoff inherit.
+  const atOnce = { backoffMin: toDuration(0) };
+  if (Object.keys(given).length === 0) return atOnce;
+  if (set.length === OPTIONS.known.length) return given;
   const policy: PolicyMessage = {
     ...(await followedPolicy(service, queue)),
     ...Object.fromEntries(set),

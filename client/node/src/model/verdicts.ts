@@ -40,8 +40,9 @@ export type Verdict =
   | { kind: 'done'; result?: WorkResult | undefined }
   | ({ kind: 'fail'; error: unknown; delayMs?: number | undefined } & Holds)
   | ({ kind: 'return'; delayMs?: number | undefined } & Holds)
-  // `resets`: the steps that are to run again after a kick.
-  | { kind: 'bury'; error: unknown; resets?: string[] | undefined }
+  // `resets`: the steps that are to run again after a kick. `isExhausted`: the worker's limit of
+  // attempts is the cause, so the job can become a dead letter.
+  | { kind: 'bury'; error: unknown; resets?: string[] | undefined; isExhausted?: boolean }
   | Suspension;
 
 /** Found on the objects of every copy of this package. */

@@ -32,9 +32,12 @@ export class WarningLog {
   /** The queues, by code. One entry beyond a limit means that the log has mentioned that limit. */
   private readonly shown = new Map<string, Set<string>>();
 
-  /** `silenced`: codes, separated by commas. */
-  constructor(silenced = process.env.HOLDFAST_SILENCE_WARNINGS ?? '') {
-    this.silenced = new Set(silenced.toLowerCase().match(/[^\s,]+/g));
+  /** Both are codes, separated by commas, and have the same effect. */
+  constructor(
+    silenced = process.env.HOLDFAST_SILENCE_WARNINGS ?? '',
+    accepted = process.env.HOLDFAST_ACCEPT ?? '',
+  ) {
+    this.silenced = new Set(`${silenced},${accepted}`.toLowerCase().match(/[^\s,]+/g));
   }
 
   readonly log: Warn = (code, queue, detail) => this.show(toWarning(code, queue, detail));

@@ -9,6 +9,7 @@ import { WARNING_KINDS } from './warning_table';
 interface WarningOptions {
   warnings?: keyof typeof REJECTS | undefined;
   silenceWarnings?: readonly string[] | undefined;
+  accept?: readonly string[] | undefined;
 }
 
 const REJECTS = { warn: false, error: true };
@@ -23,10 +24,14 @@ function toCodes(codes: string | readonly string[], name: string): string {
 export class Warnings extends WarningLog {
   /** The codes that the server is to reject, separated by commas. Empty: none. */
   readonly rejected: string;
+  /** Likewise, the guards that it must let pass. */
+  readonly accepted: string;
   private readonly rejects: boolean;
 
-  constructor({ warnings, silenceWarnings }: WarningOptions) {
-    super(optional(toCodes, silenceWarnings, 'silenceWarnings'));
+  constructor({ warnings, silenceWarnings, accept }: WarningOptions) {
+    super(optional(toCodes, silenceWarnings, 'silenceWarnings'), optional(toCodes, accept, 'accept'));
+    // Other text could make the header invalid.
+    this.accepted = [...this.silenced].filter((code) => /^\w+$/.test(code)).join();
     const mode = warnings ?? (process.env.HOLDFAST_WARNINGS?.trim().toLowerCase() || 'warn');
     this.rejects = oneOf(mode, warnings === undefined ? 'HOLDFAST_WARNINGS' : 'warnings', REJECTS);
     this.rejected = Object.entries(WARNING_KINDS)
@@ -35,10 +40,15 @@ export class Warnings extends WarningLog {
       .join();
   }
 
-  /** For a call that has not changed anything yet. Throws if the client rejects the code. */
+  /** For a call that has not changed anything yet. Throws for a guard, or if the client rejects the code. */
   readonly check: Warn = (code, queue, detail) => {
     const warning = toWarning(code, queue, detail);
-    if (!WARNING_KINDS[code].rejectable || !this.isError(code)) return this.show(warning);
+    const { guard, rejectable } = WARNING_KINDS[code];
+    if (guard && !this.silenced.has(code)) {
+      warning.message += ` To go ahead anyway, give ${code} in the client's option accept.`;
+    } else if (!rejectable || !this.isError(code)) {
+      return this.show(warning);
+    }
     const facts = { reason: 'WARNING_REJECTED', code: 'FAILED_PRECONDITION' };
     throw new HoldfastError(toLine(warning), facts);
   };

@@ -23,7 +23,7 @@ const REQUESTS: Partial<Record<UnaryMethod, Fields>> = {
   complete: 'lease mode:3 followUps failure delay result worker',
   release: 'leases mode:2 delay priority failure holdQueue holdGroup allowLate',
   touch: 'leases lease progress allowLate',
-  bury: 'leases priority failure',
+  bury: 'leases priority failure attemptsExhausted',
   kick: 'queue maxJobs from:3',
   kickJobs: 'jobIds',
   deleteJobs: 'jobIds cancelReserved keepFinished',

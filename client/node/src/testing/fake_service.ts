@@ -13,6 +13,7 @@ import { FakeWorkflows } from './fake_workflows';
 import type { Status } from '../generated/google/rpc/status';
 import { JobOutcome, type JobSpec, JobState, type Lease } from '../generated/holdfast/v1/job';
 import type { EnqueueResult } from '../generated/holdfast/v1/enqueue';
+import { KickFrom } from '../generated/holdfast/v1/holdfast';
 import type { JobGroup } from '../generated/holdfast/v1/queue';
 import { ReleaseMode } from '../generated/holdfast/v1/settle';
 import { sizeOf } from '../model/job_spec';
@@ -135,10 +136,12 @@ export class FakeService implements Service {
           one.ready || one.delayed || one.reserved || one.buried;
         return { groups: named.filter((one) => one.wait || (!onlyWaiting && hasJobs(one))) };
       },
-      kick: ({ queue = '', maxJobs = 0 }) => {
+      kick: ({ queue = '', maxJobs = 0, from }) => {
         this.find(queue);
         const buried = state.list(queue, JobState.BURIED);
-        const all = buried.length > 0 ? buried : state.list(queue, JobState.DELAYED);
+        const takesDelayed =
+          from === KickFrom.DELAYED || (from === KickFrom.BURIED_ELSE_DELAYED && buried.length === 0);
+        const all = takesDelayed ? state.list(queue, JobState.DELAYED) : buried;
         const kicked = all.slice(0, maxJobs);
         for (const job of kicked) state.kick(job);
         return { kickedJobs: BigInt(kicked.length) };
@@ -199,10 +202,11 @@ export class FakeService implements Service {
         }),
       touch: ({ leases, lease }) =>
         each(leases, (job) => (job.until = state.now + (fromDuration(lease) || job.leaseMs))),
-      bury: ({ leases, priority, failure }) =>
+      bury: ({ leases, priority, failure, attemptsExhausted }) =>
         each(leases, (job) => {
           job.priority = priority ?? job.priority;
-          state.buryByWorker(job, failure);
+          if (attemptsExhausted) state.exhaust(job, failure);
+          else state.buryByWorker(job, failure);
         }),
     };
   }

@@ -18,7 +18,7 @@ import {
   JobState,
   OnRepeat,
 } from '../generated/holdfast/v1/job';
-import { ExpiryAction } from '../generated/holdfast/v1/queue';
+import { ExpiryAction, GroupFailure } from '../generated/holdfast/v1/queue';
 
 const DEFAULT_DEDUP_MS = 300_000;
 const DAY_MS = 86_400_000;
@@ -26,6 +26,8 @@ const MEMBER_ENDS = new Map<JobOutcome | undefined, MemberEnd>([
   [JobOutcome.DONE, 'done'],
   [JobOutcome.EXPIRED, 'failed'],
 ]);
+
+const REMOVALS: unknown[] = [JobOutcome.CANCELLED, JobOutcome.PURGED, JobOutcome.EXPIRED];
 
 export class FakeState {
   now = Date.UTC(2030, 0, 1);
@@ -163,6 +165,21 @@ export class FakeState {
     if (entry?.id === id && entry.until === Infinity) dedup.delete(dedupKey);
   }
 
+  /** Frees a key without a scope. */
+  private endWindow({ id, queue, spec: { dedupKey = '', dedupScope } }: StoredJob): void {
+    const { dedup } = this.queue(queue);
+    if (!dedupScope && dedup.get(dedupKey)?.id === id) dedup.delete(dedupKey);
+  }
+
+  /** Lets a follow-up take the key of its job, which is done. */
+  passKey(job: StoredJob, { queue, spec, joins }: OutboxEntry): void {
+    if (queue !== job.queue || spec.dedupKey !== job.spec.dedupKey || joins) return;
+    const content = ({ body = [], attributes = {}, group = '' }: JobSpec): string =>
+      JSON.stringify([[...body], attributes, group]);
+    const waits = fromDuration(spec.delay) > 0 || spec.runAt !== undefined;
+    if (waits || content(spec) !== content(job.spec)) this.endWindow(job);
+  }
+
   /** After a release or a failure: ready, or after a delay. */
   comeBack(job: StoredJob, delayMs: number): void {
     job.state = delayMs > 0 ? JobState.DELAYED : JobState.READY;
@@ -192,6 +209,13 @@ export class FakeState {
     this.bury(job, BuriedReason.BY_WORKER);
   }
 
+  /** The job has failed its worker's last attempt. */
+  exhaust(job: StoredJob, report?: FailureReport): void {
+    job.failures += 1;
+    this.record(job, FailureCause.FAILED, report);
+    this.bury(job, BuriedReason.ATTEMPTS_EXHAUSTED);
+  }
+
   expireLease(job: StoredJob): void {
     this.queue(job.queue).timeouts += 1;
     const message = 'the worker did not settle or touch the job in time';
@@ -215,7 +239,8 @@ export class FakeState {
     job.batch?.leave('failed');
     job.failedIn ??= job.batch;
     job.batch = undefined;
-    const target = this.queue(job.queue).options.deadLetterQueue;
+    const { deadLetterQueue: target, groupFailure } = this.queue(job.queue).options;
+    if (job.group && groupFailure === GroupFailure.STOP) return;
     if (!target || reason === BuriedReason.BY_WORKER || job.facts?.origin) return;
     this.outbox.push(toLetter(job, target, this.now));
     this.delete(job, { outcome: JobOutcome.DEAD_LETTER, targetQueue: target });
@@ -223,6 +248,7 @@ export class FakeState {
 
   delete(job: StoredJob, end: JobEnd = { outcome: JobOutcome.CANCELLED }): void {
     job.batch?.leave(MEMBER_ENDS.get(end.outcome) ?? 'cancelled');
+    if (job.firstStartedAt === undefined && REMOVALS.includes(end.outcome)) this.endWindow(job);
     this.history.finish(job, end, this.queue(job.queue).options, this.now);
     this.jobs.delete(job.id);
   }

@@ -68,7 +68,10 @@ export class FakeWorkflows {
     state.outbox.push(...entries);
     if (mode === CompleteMode.FAIL) state.failByWorker(job, failure, delay && fromDuration(delay));
     else if (mode === CompleteMode.BURY) state.buryByWorker(job, failure);
-    else state.delete(job, { outcome: JobOutcome.DONE, result, worker });
+    else {
+      state.delete(job, { outcome: JobOutcome.DONE, result, worker });
+      for (const entry of entries) state.passKey(job, entry);
+    }
   }
 
   find({ queue, name }: GetBatchRequest): FakeBatch {

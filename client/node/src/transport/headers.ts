@@ -11,6 +11,8 @@ export interface Metadata {
   queue?: string | undefined;
   /** The codes of the warnings that fail the call. */
   rejected?: string | undefined;
+  /** The codes of the guards that must not fail it. */
+  accepted?: string | undefined;
   /** Whole milliseconds. Only the server watches this deadline. */
   deadlineMs?: number;
 }
@@ -40,7 +42,7 @@ export function toHeaders(
   path: string,
   metadata: Metadata,
 ): OutgoingHttpHeaders {
-  const { authorization, queue, rejected, deadlineMs } = metadata;
+  const { authorization, queue, rejected, accepted, deadlineMs } = metadata;
   const headers: OutgoingHttpHeaders = {
     ':method': 'POST',
     ':authority': authority,
@@ -52,6 +54,7 @@ export function toHeaders(
   if (authorization !== undefined) headers.authorization = authorization;
   if (queue && /^[!-~]{1,200}$/.test(queue)) headers['holdfast-queue'] = queue;
   if (rejected) headers['holdfast-reject-warnings'] = rejected;
+  if (accepted) headers['holdfast-accept'] = accepted;
   if (deadlineMs !== undefined) headers['grpc-timeout'] = `${deadlineMs}m`;
   return headers;
 }

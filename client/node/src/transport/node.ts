@@ -8,6 +8,7 @@ import { HoldfastError, isForeign, noAnswer } from '../model/errors';
 import type { EnqueueRequest, EnqueueResponse } from '../generated/holdfast/v1/enqueue';
 import { WorkResponse } from '../generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
+import type { Metadata } from './headers';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
 import { NODE_INFO, NodeHints } from './node_hints';
@@ -38,6 +39,8 @@ export interface StopSignal {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
+type Codes = Pick<Metadata, 'rejected' | 'accepted'>;
+
 interface NodeOptions {
   /** A poll connection has none, because its thousands of calls fail together. */
   failuresMax?: number;
@@ -45,8 +48,8 @@ interface NodeOptions {
   routes?: Routes | undefined;
   /** Another node has named it as a leader. */
   isHinted?: boolean;
-  /** The codes of the warnings that fail a call. */
-  rejected?: string;
+  /** For the headers of each call. */
+  codes?: Codes;
 }
 
 export class Node {
@@ -54,7 +57,7 @@ export class Node {
   readonly isHinted: boolean;
   readonly hints: NodeHints;
   private readonly failuresMax: number;
-  private readonly rejected: string;
+  private readonly codes: Codes;
   private channel: Channel | undefined;
   private openedAt = 0;
   private failures = 0;
@@ -72,12 +75,12 @@ export class Node {
   constructor(
     readonly endpoint: Endpoint,
     private readonly credentials: Credentials,
-    { failuresMax = FAILURES_MAX, routes, isHinted = false, rejected = '' }: NodeOptions,
+    { failuresMax = FAILURES_MAX, routes, isHinted = false, codes = {} }: NodeOptions,
   ) {
     this.failuresMax = failuresMax;
     this.hints = new NodeHints(routes, credentials, () => this.open());
     this.isHinted = isHinted;
-    this.rejected = rejected;
+    this.codes = codes;
     this.name = toText(endpoint);
   }
 
@@ -196,12 +199,8 @@ export class Node {
   }
 
   /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
-  async work(
-    queue: string | undefined,
-    rejected: string,
-    listener: Listener<WorkResponse>,
-  ): Promise<Rpc> {
-    const metadata = { authorization: await this.credentials.authorization(), queue, rejected };
+  async work(queue: string | undefined, listener: Listener<WorkResponse>): Promise<Rpc> {
+    const metadata = { authorization: await this.credentials.authorization(), queue };
     return this.open().start(pathOf('work'), metadata, WorkResponse, {
       ...listener,
       headers: (headers) => this.hints.heard(headers, () => queue),
@@ -276,7 +275,8 @@ export class Node {
       },
     };
     const codec = responseType as unknown as Codec<ResponseOf<M>>;
-    const metadata = { authorization, rejected: this.rejected };
+    const { rejected, accepted } = this.codes;
+    const metadata = { authorization, rejected, accepted };
     const rpc = channel.start(pathOf(method), metadata, codec, listener);
     rpc.sendLast(bytes);
     return () => rpc.cancel();
@@ -288,7 +288,7 @@ export class Node {
     try {
       // While a message is in flight, the deadline of its attempt keeps the process alive.
       const channel = new Channel(this.endpoint, this.credentials, false);
-      this.enqueues = new EnqueueStream(channel, { authorization, rejected: this.rejected });
+      this.enqueues = new EnqueueStream(channel, { authorization, ...this.codes });
       this.isTokenOfStream = (other) => other === authorization;
     } catch {
       // The enqueues stay calls. An exception in a stream's listener would end the process.

@@ -155,9 +155,9 @@ export class Nodes implements Service {
     { followLeaders, warnings }: { followLeaders: boolean; warnings: Warnings },
   ) {
     this.warnings = warnings;
-    const { rejected } = warnings;
+    const codes = { rejected: warnings.rejected, accepted: warnings.accepted };
     const connect = (endpoint: Endpoint, isHinted: boolean): Node =>
-      new Node(endpoint, credentials, { routes: this.routes, isHinted, rejected });
+      new Node(endpoint, credentials, { routes: this.routes, isHinted, codes });
     credentials.warnIfExposed(endpoints);
     if (process.versions.deno !== undefined) warnOnce(NO_DENO);
     // A token in plaintext goes only where the user has sent it.

@@ -1,8 +1,8 @@
-// When a failed job is tried again, where its queue has no retry policy: the server would try it
-// again at once, without end.
+// When a failed job is tried again. Of the worker's settings and the queue's policy, the lower limit
+// and the longer wait apply.
 
 import * as rules from '../model/rules';
-import { type Span, describe, fromDuration, toMs, toWaitMs } from '../model/duration';
+import { type Span, fromDuration, toMs, toWaitMs } from '../model/duration';
 import type { HoldfastError } from '../model/errors';
 import { GroupFailure, type Queue, type RetryPolicy } from '../generated/holdfast/v1/queue';
 import type { Job } from '../job/job';
@@ -24,16 +24,22 @@ export interface BackoffOptions {
 
 /** @internal */
 export interface Policy {
+  /** It replaces those settings that the program has not chosen. Otherwise only its limit counts. */
   serverDecides: boolean;
   /** The lowest limit in force that the worker knows of. Infinity: none. */
   attemptsMax: number;
   /** The worker may not read the queue's options. */
   isHidden: boolean;
   retryPolicy: RetryPolicy;
-  deadLetterQueue: string | undefined;
   /** The queue has runs, and a group does not wait for the retry of a failed job. */
   runsGoOn: boolean;
   readAt: number;
+}
+
+interface Wait {
+  delayMs: number;
+  /** From the program's function. */
+  error?: unknown;
 }
 
 const JITTER = 0.25;
@@ -59,6 +65,13 @@ export function waitMs(backoff: Backoff, failures: number, random: () => number)
   return exact * (1 - JITTER + 2 * JITTER * random());
 }
 
+/** The server's wait after the job's next failure, without jitter. */
+function serverWaitMs(job: Job, { backoffMin, backoffMax, multiplierPercent }: RetryPolicy): number {
+  const growth = ((multiplierPercent || 200) / 100) ** job.countedFailures;
+  const ms = fromDuration(backoffMin) * Math.min(growth, Number.MAX_SAFE_INTEGER);
+  return Math.min(ms, fromDuration(backoffMax) || rules.LONGEST_BACKOFF_MS);
+}
+
 /** @internal */
 export class RetryRules {
   /** By queue, like `reads`, which has those in flight. */
@@ -71,15 +84,15 @@ export class RetryRules {
     private readonly random: () => number = Math.random,
   ) {}
 
-  /** For a subscription: the limit that the program has set, by queue. */
-  limitsOf(queues: readonly string[]): Record<string, number> {
-    const { maxAttempts } = this.options;
-    return maxAttempts ? Object.fromEntries(queues.map((queue) => [queue, maxAttempts])) : {};
+  /** The failure of a job that must not start, as happens when its last attempt ended a worker. */
+  failureIfSpent({ failures }: Job): Verdict | undefined {
+    if (failures < (this.options.maxAttempts || Infinity)) return undefined;
+    return { kind: 'fail', error: new Error(`it has used up its attempts, with ${failures} failures`) };
   }
 
   /**
    * Completes a failure: with the wait, or as a burial after the last attempt. In an outage, it
-   * waits for the queue's policy while it `mayWait`. Without the policy, it buries nothing.
+   * waits for the queue's policy while it `mayWait`. Without it, only a chosen limit buries.
    */
   async apply(job: Job, verdict: Verdict, mayWait = (): boolean => false): Promise<Verdict> {
     if (verdict.kind !== 'fail') return verdict;
@@ -88,34 +101,25 @@ export class RetryRules {
       await pause(READ_AGAIN_MS);
       policy = await this.policyOf(job.queue);
     }
-    if (policy?.serverDecides) {
-      if (!policy.isHidden) this.warnIfIgnored(job, policy.retryPolicy);
-      return verdict;
+    const failures = job.countedFailures + 1;
+    if (failures + job.countedLosses >= (policy?.retryPolicy.maxAttempts || Infinity)) return verdict;
+    if (failures >= (policy?.attemptsMax ?? (this.options.maxAttempts || Infinity))) {
+      return { kind: 'bury', error: verdict.error, isExhausted: true };
     }
-    const { maxAttempts = rules.DEFAULT_MAX_ATTEMPTS } = this.options;
-    if (policy !== undefined && maxAttempts > 0 && job.countedFailures + 1 >= maxAttempts) {
-      const detail = `The worker's maxAttempts is ${maxAttempts}.`;
-      if (policy.deadLetterQueue) job.logWarning('worker_skips_dead_letters', detail);
-      return { kind: 'bury', error: verdict.error };
-    }
-    return verdict.delayMs === undefined ? { ...verdict, ...this.ownWait(job) } : verdict;
+    return verdict.delayMs === undefined ? { ...verdict, ...this.waitOver(job, policy) } : verdict;
   }
 
-  /** False if the queue's policy cannot be read. */
+  /** False if it depends on a policy that cannot be read. */
   async isLastAttempt({ queue, countedFailures, countedLosses }: Job): Promise<boolean> {
-    const { attemptsMax = Infinity, retryPolicy } = (await this.policyOf(queue)) ?? {};
+    const { attemptsMax = this.options.maxAttempts || Infinity, retryPolicy } = (await this.policyOf(queue)) ?? {};
     // Losses count only toward the queue's limit.
     const limit = Math.min(attemptsMax, (retryPolicy?.maxAttempts || Infinity) - countedLosses);
     return countedFailures + 1 >= limit;
   }
 
   /** About how long the job would wait if it failed now. */
-  backoffMs(job: Job, { serverDecides, retryPolicy }: Policy): number {
-    if (!serverDecides) return this.ownWait(job).delayMs;
-    const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
-    const growth = ((multiplierPercent || 200) / 100) ** job.countedFailures;
-    const ms = fromDuration(backoffMin) * Math.min(growth, Number.MAX_SAFE_INTEGER);
-    return Math.min(ms, fromDuration(backoffMax) || rules.LONGEST_BACKOFF_MS);
+  backoffMs(job: Job, policy: Policy): number {
+    return this.waitOver(job, policy)?.delayMs ?? serverWaitMs(job, policy.retryPolicy);
   }
 
   /** The queue's policy as it is now. Undefined: a later read may find it. Never rejects. */
@@ -142,7 +146,7 @@ export class RetryRules {
   }
 
   private toPolicy(queue: Queue | undefined): Policy {
-    const { retryPolicy = {}, retryPolicyIsDefault, deadLetterQueue } = queue ?? {};
+    const { retryPolicy = {}, retryPolicyIsDefault } = queue ?? {};
     const { maxAttempts, backoff } = this.options;
     // The worker's defaults give way to the cluster's default policy, and to one that it cannot see.
     const chosen = maxAttempts !== undefined || backoff !== undefined;
@@ -151,14 +155,14 @@ export class RetryRules {
     const waits = fromDuration(retryPolicy.backoffMin) + fromDuration(retryPolicy.backoffMax);
     const isEmpty = !retryPolicy.maxAttempts && waits === 0;
     const serverDecides = isHidden ? !chosen : !isEmpty && (!retryPolicyIsDefault || !chosen);
-    const own = serverDecides ? 0 : (maxAttempts ?? rules.DEFAULT_MAX_ATTEMPTS);
+    const own = maxAttempts ?? (serverDecides ? 0 : rules.DEFAULT_MAX_ATTEMPTS);
     const attemptsMax = Math.min(retryPolicy.maxAttempts || Infinity, own || Infinity);
     const runsGoOn = queue?.groupRuns === true && queue.groupFailure === GroupFailure.NEXT;
     const readAt = performance.now();
-    return { serverDecides, attemptsMax, isHidden, retryPolicy, deadLetterQueue, runsGoOn, readAt };
+    return { serverDecides, attemptsMax, isHidden, retryPolicy, runsGoOn, readAt };
   }
 
-  private ownWait({ countedFailures: failures }: Job): { delayMs: number; error?: unknown } {
+  private ownWait({ countedFailures: failures }: Job): Wait {
     const { backoff = rules.FIRST_BACKOFF_MS } = this.options;
     try {
       return { delayMs: waitMs(backoff, failures + 1, this.random) };
@@ -168,14 +172,10 @@ export class RetryRules {
     }
   }
 
-  private warnIfIgnored(job: Job, { maxAttempts: limit = 0, backoffMin }: RetryPolicy): void {
-    const firstMs = fromDuration(backoffMin);
-    const { maxAttempts = limit, backoff = firstMs } = this.options;
-    if (maxAttempts !== limit) {
-      const detail = `The queue's maxAttempts is ${limit || 'unlimited'}`;
-      job.logWarning('worker_retries_ignored', `${detail}, not ${maxAttempts || 'unlimited'}.`);
-    } else if (typeof backoff === 'function' || toMs(backoff, 'backoff') !== firstMs) {
-      job.logWarning('worker_retries_ignored', `The queue's backoffMin is ${describe(firstMs)}.`);
-    }
+  /** The worker's wait, unless the server's applies. */
+  private waitOver(job: Job, policy: Policy | undefined): Wait | undefined {
+    if (!policy?.serverDecides) return this.ownWait(job);
+    const own = this.options.backoff === undefined ? undefined : this.ownWait(job);
+    return own && own.delayMs > serverWaitMs(job, policy.retryPolicy) ? own : undefined;
   }
 }

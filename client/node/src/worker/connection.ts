@@ -50,8 +50,6 @@ export class Connection implements StreamOwner {
   private failures = 0;
   private told = false;
   private toldForeignAt = -Infinity;
-  /** A warning never rejects a reconnection. */
-  private hasSubscribed = false;
   private timer: NodeJS.Timeout | undefined;
   private flushDue = false;
   private closed = false;
@@ -80,11 +78,7 @@ export class Connection implements StreamOwner {
     const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience, others));
     this.inUse = stream;
     stream
-      .open(
-        this.follower?.queue,
-        this.hasSubscribed ? '' : this.nodes.warnings.rejected,
-        !this.conversation.keepsJobs,
-      )
+      .open(this.follower?.queue, !this.conversation.keepsJobs)
       .catch((error: unknown) => this.ended(stream, error as HoldfastError));
   }
 
@@ -132,7 +126,6 @@ export class Connection implements StreamOwner {
   }
 
   received(stream: WorkStream, response: WorkResponse): void {
-    this.hasSubscribed = true;
     this.nodes.warnings.received('work', response);
     // The window comes first, and once.
     if (stream === this.inUse && response.window !== undefined) {

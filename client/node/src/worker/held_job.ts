@@ -48,6 +48,8 @@ export class HeldJob {
   readonly lease: Lease;
   /** The lease seems to be over. */
   isLost = false;
+  /** It seemed so before the job had its verdict. */
+  wasLostInRun = false;
   /** Why a node has ended the lease, if it has said so. */
   cancelReason = CancelReason.UNSPECIFIED;
   /** The program was told so. */
@@ -149,6 +151,7 @@ export class HeldJob {
     const { reporter, notes } = this.job;
     const job = new Job(this.message, new Cancellation(), this.holder.host);
     this.job = Object.assign(job, { reporter, notes });
+    this.wasLostInRun = this.isLost;
     [this.runsAlone, this.decided, this.startedAt] = [true, false, Infinity];
   }
 
@@ -181,6 +184,7 @@ export class HeldJob {
     if (certain) this.leaseEndedAt = Math.min(this.leaseEndedAt, performance.now());
     if (this.isLost) return;
     this.isLost = true;
+    this.wasLostInRun = !this.decided;
     this.holder.onLost(this, why);
   }
 }

@@ -221,7 +221,7 @@ function actionOf({ lease, verdict, worker, failure }: Unsettled): Omit<Settleme
         deleteJobs: { leases, ...(verdict.result && { results: [verdict.result], worker }) },
       };
     case 'bury':
-      return { buryJobs: { leases, failure } };
+      return { buryJobs: { leases, failure, attemptsExhausted: verdict.isExhausted } };
     case 'fail':
     case 'return': {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;

@@ -123,7 +123,9 @@ export class SharedSlots implements Slots {
       // Only a job that is alone can be unfit to run.
       const [first] = jobs;
       const unreadable = decodeFailure(first, this.calls);
+      const spent = this.loop.options.rules.failureIfSpent(first.job);
       if (first.wasTaken) this.loop.giveBack(first);
+      else if (spent && jobs.length === 1) void this.conclude(first, spent);
       else if (unreadable) void this.conclude(first, verdictAfter(unreadable.error, first.job));
       else void this.run(new SharedCall(jobs));
     }

@@ -96,11 +96,12 @@ export class SingleSlots implements Slots {
   }
 
   private async run(held: HeldJob): Promise<void> {
-    const { pool, report } = this.loop.options;
+    const { pool, report, rules } = this.loop.options;
     this.running.add(held);
     // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
-    let verdict = held.hasRows ? await this.loadSteps(held) : undefined;
+    let verdict = rules.failureIfSpent(held.job);
+    verdict ??= held.hasRows ? await this.loadSteps(held) : undefined;
     if (verdict === undefined) {
       held.job.keeper = held.rows;
       held.start();

@@ -143,6 +143,8 @@ export class WorkLoop implements Conversation, Loop {
       complete = { kind: 'return' };
     } else if (held.wasTaken) {
       complete = { kind: 'fail', error: this.running.timeoutError() };
+    } else if (verdict.kind === 'done' && held.wasLostInRun) {
+      complete = { kind: 'return' }; // Its Skip may have left the job to another worker.
     } else if (verdict.kind === 'fail' && !held.leaseEnded) {
       complete = await this.options.rules.apply(
         held.job,
@@ -170,11 +172,10 @@ export class WorkLoop implements Conversation, Loop {
     const health = healthNews(stream, this.running);
     if (!stream.subscribed) {
       stream.subscribed = true;
-      const maxAttempts = this.options.rules.limitsOf(this.options.queues);
       const knowsWaits = this.options.calls.maxJobs === undefined;
       const abilities = { knowsWaits, reportsLeases: this.keepsJobs };
       return {
-        subscribe: { ...subscribeMessage(this.options), maxAttempts, ...abilities },
+        subscribe: { ...subscribeMessage(this.options), ...abilities },
         health,
       };
     }
@@ -229,7 +230,8 @@ export class WorkLoop implements Conversation, Loop {
     if (held.burial !== undefined) return this.settled(held, verdict, 'done');
     if (held.wasTaken)
       return this.settled(held, verdict, verdict.kind === 'done' ? 'lost' : 'done');
-    if (held.leaseEnded) return this.settled(held, verdict, 'lost');
+    // The server accepts finished work until it hands the job out again.
+    if (held.leaseEnded && verdict.kind !== 'done') return this.settled(held, verdict, 'lost');
     if (verdict.kind === 'suspend' || needsComplete(held.job, verdict))
       return void this.complete(held, verdict);
     const worker = this.options.name;

@@ -55,9 +55,9 @@ export class WorkStream {
     readonly watch: StreamWatch,
   ) {}
 
-  /** `queue`: whose leader it follows. `rejected`: the warnings that fail the subscription. */
-  async open(queue: string | undefined, rejected: string, waitsForPing: boolean): Promise<void> {
-    this.call = await this.node.work(queue, rejected, {
+  /** `queue`: whose leader it follows. */
+  async open(queue: string | undefined, waitsForPing: boolean): Promise<void> {
+    this.call = await this.node.work(queue, {
       waitsForPing,
       message: (response) => this.receive(response),
       ended: (end) => {

@@ -78,15 +78,14 @@ export interface WorkerOptions {
    */
   maxMemoryPerChild?: number;
   /**
-   * For queues without a retry policy: failures after which a job is buried. Without this and
-   * `backoff`, the cluster's default policy applies. If it has none, they are 25 and 2 s.
-   *
-   * The cluster's limit, 25 by default, always applies too, so Infinity removes only the worker's.
+   * The failures that end a job. The lower of this and the queue's limit applies, so Infinity
+   * removes only the worker's own. Without this and `backoff`, the cluster's default policy applies.
+   * If it has none, they are 25 and 2 s.
    */
   maxAttempts?: number;
   /**
-   * For queues without a retry policy: the first wait, which doubles up to a day, ±25 %. It can
-   * also be a function of the number of failures.
+   * The first wait, which doubles up to a day, ±25 %. It can also be a function of the number of
+   * failures. If the queue has its own retry policy, the longer wait applies.
    */
   backoff?: Backoff;
   /** How long `close` lets handlers finish before it gives them their signal. By default 25 s. */

@@ -222,8 +222,8 @@ class Intake:
         """For a task with a countdown, or one that has failed very often."""
         is_spent = message.failures >= _BACKOFF.max_attempts
         cover = functools.partial(self._revocations.cover, message)
-        if is_spent and not self._settler.policies.decide(task.queue):
-            self.settle(task.key, "buried", f"its {message.failures} attempts did not end")
+        if is_spent and self._settler.policies.of(task.queue).is_spent(message.failures):
+            self.settle(task.key, "failed", f"its {message.failures} attempts did not end")
         elif (is_revoked := self._insist(cover, "check whether a countdown is revoked")) is None:
             return
         elif (job := self._held.get(task.key)) is None or not self._leases.holds(job):

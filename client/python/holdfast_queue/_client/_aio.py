@@ -123,7 +123,7 @@ class AsyncClient(AsyncCalls):
     def __init__(
         self, endpoints: str | Iterable[str] | Client = "127.0.0.1:7400", **options: Any
     ) -> None:
-        for name in ("codec", "warnings", "silence_warnings"):
+        for name in ("codec", "warnings", "silence_warnings", "accept"):
             if isinstance(endpoints, Client) and name in options:
                 raise TypeError(f"{name}: pass it to the Client that this AsyncClient uses")
         sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)

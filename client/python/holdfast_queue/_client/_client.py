@@ -122,6 +122,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     warnings: "warn" logs each warning once for each queue. With "error", a call that would get one
     fails with the reason WARNING_REJECTED. Default: HOLDFAST_WARNINGS, or else "warn".
     silence_warnings: codes to neither log nor reject; default: HOLDFAST_SILENCE_WARNINGS.
+    accept: codes of guards that must not reject a call; default: HOLDFAST_ACCEPT.
 
     With a token and without TLS, it logs a warning unless all endpoints are on loopback. With a
     token, an empty string or empty bytes as `tls` are an error.
@@ -151,6 +152,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         server_name: str = "",
         warnings: Literal["warn", "error"] | None = None,
         silence_warnings: str | Iterable[str] | None = None,
+        accept: str | Iterable[str] | None = None,
     ) -> None:
         _checks.plain_function(on_event, "on_event")
         self.codec = check_codec(codec)
@@ -161,7 +163,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
                 "tls is empty, so the token would travel in plain text; pass True, "
                 "{'ca': ...} or False"
             )
-        self._warnings = Warnings(warnings, silence_warnings)
+        self._warnings = Warnings(warnings, silence_warnings, accept)
         self._options = ChannelOptions(
             tls=tls_credentials(tls),
             token=token or "",
@@ -483,7 +485,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         labels: replaces them as a whole.
         expected_revision: fails with QUEUE_CHANGED unless the queue has this QueueInfo.revision.
         retroactive_ttl: also applies the queue's ttl to the jobs that it already has, unless they
-        have their own. It counts from their enqueue, so a shorter ttl can expire them at once.
+        have their own. It counts from their enqueue, so a shorter ttl can expire them at once. From
+        feature level 10 on, a longer ttl extends their lives without this option.
 
         To change one label, edit the labels from get_queue, and pass its revision as
         expected_revision. To keep "stop", group_ordered needs the permission inspect.
@@ -581,12 +584,16 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     # --- Single jobs, without a Worker.
 
-    def kick(self, queue: str, max_jobs: int, *, include_sleeping: bool = False) -> int:
-        """Makes buried jobs ready, or delayed ones if none is buried. Returns how many.
+    def kick(
+        self, queue: str, max_jobs: int, *, include_sleeping: bool = False, delayed: bool = False
+    ) -> int:
+        """Makes buried jobs ready. Returns how many.
 
-        include_sleeping: also ends the sleeps of workflows.
+        A job stays buried if an unfinished one has its dedup key; see the guard kick_doubles_job.
+        delayed: takes delayed jobs instead.
+        include_sleeping: with `delayed`, also ends the sleeps of workflows.
         """
-        return _jobs.kick(self, queue, max_jobs, include_sleeping=include_sleeping)
+        return _jobs.kick(self, queue, max_jobs, include_sleeping=include_sleeping, delayed=delayed)
 
     def kick_jobs(
         self, ids: Iterable[int], *, steps: Iterable[str] = ()
@@ -960,9 +967,11 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         on_success: is added when the batch ends, if all its jobs were done.
         on_end: is added when the batch ends, in any case. Both get the counts as job.ended_batch.
         keep: for how long the batch can be read after its end; default: 1 day.
-        strict: the batch succeeds exactly if all the work that was added is done. It waits for a
-        job that is kicked, and for the earlier job of a duplicate. If another batch has that job,
-        the add raises JOB_IN_OTHER_BATCH.
+        strict: a cancel also deletes the batch's buried jobs, and those that it has adopted.
+
+        A batch succeeds exactly if all the work that was added is done. It waits for a job that is
+        kicked, and adopts the earlier job of a duplicate. If another batch has that job, the add
+        raises JOB_IN_OTHER_BATCH. Below feature level 10, only a strict batch does this.
         """
         return _batches.batch(
             self, queue, name, on_success=on_success, on_end=on_end, keep=keep, strict=strict

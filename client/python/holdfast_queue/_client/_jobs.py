@@ -16,7 +16,8 @@ from .._model import _real_time as time
 from .._model._checks import UINT64_MAX, flag, one_of, several, text, whole
 from .._model._durations import Duration, seconds, span
 from .._model._errors import HoldfastError, from_status
-from .._model._protocol import RELEASE_FAIL, RELEASE_RETURN
+from .._model._protocol import KICK_BURIED, KICK_DELAYED, RELEASE_FAIL, RELEASE_RETURN
+from .._model._warnings import REJECTED
 from .._transport._request_slots import RequestSlot
 from ._interfaces import Caller
 
@@ -42,16 +43,31 @@ def _name_for(job: Job, result: Any) -> str:
     return recorded_name("") if result is not None or getattr(job, "_needs_result", True) else ""
 
 
-def kick(client: Caller, queue: str, max_jobs: int, *, include_sleeping: bool) -> int:
-    fields: dict[str, Any] = {"include_sleeping": flag(include_sleeping, "include_sleeping")}
+def kick(
+    client: Caller, queue: str, max_jobs: int, *, include_sleeping: bool, delayed: bool
+) -> int:
+    fields: dict[str, Any] = {
+        "include_sleeping": flag(include_sleeping, "include_sleeping"),
+        "from": KICK_DELAYED if flag(delayed, "delayed") else KICK_BURIED,
+    }
+    if fields["include_sleeping"] and not delayed:
+        raise ValueError("include_sleeping needs delayed=True, because a sleeping job is delayed")
     queue, kicked = text(queue, "queue"), 0
     if max_jobs != float("inf"):
         max_jobs = whole(max_jobs, "max_jobs", 0, UINT64_MAX)
     while kicked < max_jobs:
         step = min(_KICKED_PER_CALL, max_jobs - kicked)
-        done = int(client.call("Kick", queue=queue, max_jobs=step, **fields).kicked_jobs)
-        kicked += done
-        if done < step:
+        try:
+            response = client.call("Kick", queue=queue, max_jobs=step, **fields)
+        except HoldfastError as error:
+            if not kicked or error.reason != REJECTED:
+                raise
+            client._warnings.warn("kick_doubles_job", queue, "The other jobs stay buried.")
+            break
+        if skipped := response.skipped_doubles:
+            client._warnings.warn("kick_doubles_job", queue, f"Jobs that stay buried: {skipped}.")
+        kicked += response.kicked_jobs
+        if response.kicked_jobs < step:
             break
     return kicked
 

@@ -107,6 +107,7 @@ class Job(Generic[J]):
     _path = ""  # the key of the call that has made it, unless its parent is a plain root
     _has_advanced = False  # A stored value has reset its failures.
     _runs_again = False  # A row has arrived during its last run, so it is not done.
+    _skipped_after_cancel = False
     _gave_up_step = False  # It was cancelled while a step waited to be stored.
     _ending: Any = None
     _forward_ending: Callable[[Job, bytes], object] | None = None  # from a child process

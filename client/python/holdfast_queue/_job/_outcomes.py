@@ -130,7 +130,7 @@ class Snooze(Return):
 class Bury(Outcome):
     """The job is set aside until someone kicks or deletes it."""
 
-    _limit = ""  # If a limit of attempts is the cause: a sentence that names it.
+    _is_exhausted = False  # A limit of attempts is the cause.
 
 
 class Skip(Outcome):
@@ -227,11 +227,13 @@ class Verdict:
     """kind: "done", "failed", "returned", "buried" or "suspended".
 
     delay: None leaves it to the policy.
+    is_exhausted: the job is buried after its last attempt, so it can become a dead letter.
     """
 
     kind: str
     delay: float | None = None
     error: BaseException | None = None
+    is_exhausted: bool = False
 
     @property
     def hold(self) -> float:
@@ -244,7 +246,7 @@ class Verdict:
 
 @dataclass(frozen=True)
 class Backoff:
-    """What happens after a failure in a queue without a retry policy.
+    """The worker's settings for failed jobs.
 
     After its n-th failure a job waits min(longest, first * 2^(n-1)), 25 % more or less; at the
     max_attempts-th it is buried. With the defaults, that takes nine days, so a bug found on a
@@ -283,17 +285,5 @@ def verdict_of(error: BaseException | None, stopping: bool) -> Verdict:
     if isinstance(error, Return):
         return Verdict("returned", error.delay, error)
     if isinstance(error, Bury):
-        return Verdict("buried", None, error)
+        return Verdict("buried", None, error, error._is_exhausted)
     return Verdict("returned", 0.0, error) if stopping else Verdict("failed", None, error)
-
-
-def apply_backoff(
-    verdict: Verdict, failures: int, backoff: Backoff, spread: float = 0.25
-) -> Verdict:
-    """For a queue without a policy. failures: before this one."""
-    if verdict.kind != "failed":
-        return verdict
-    if backoff.max_attempts and failures + 1 >= backoff.max_attempts:
-        return Verdict("buried", None, verdict.error)
-    delay = backoff.delay(failures + 1, spread) if verdict.delay is None else verdict.delay
-    return Verdict("failed", delay, verdict.error)

@@ -21,7 +21,7 @@ from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Return, Skip, Sus
 _RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 # All that a verdict depends on.
 _KINDS = (Retry, Return, Bury, Skip, Outcome, HandlerCancelled, asyncio.CancelledError)
-_FACTS = ("delay", "hold_queue", "hold_group", "_limit")
+_FACTS = ("delay", "hold_queue", "hold_group", "_is_exhausted")
 _ORIGINAL = "_holdfast_original"
 
 

@@ -73,7 +73,8 @@ class Choice(Kind):
     default: int  # a place in `words`
 
     def to_field(self, value: Any, name: str) -> int:
-        return one_of(value, name, self.words)
+        number = one_of(value, name, self.words)
+        return 0 if self.words[number - 1] == "auto" else number  # An older server knows 0 too.
 
     def from_field(self, field: Any) -> str:
         return dict(enumerate(self.words, 1)).get(field, self.words[self.default])

@@ -14,7 +14,7 @@ UNLIMITED = MeantZero(0)
 
 
 def check_zero(warnings: Warnings, queue: str, name: str, limit: object) -> None:
-    """Warns of a plain 0, or rejects it."""
+    """Rejects a plain 0, unless the client accepts it."""
     if limit == 0 and not isinstance(limit, MeantZero):
         detail = f'{name} is 0, which is the same as "unlimited".'
         warnings.warn_or_reject("zero_is_unlimited", queue, detail)

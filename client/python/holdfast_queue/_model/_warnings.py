@@ -1,9 +1,10 @@
-"""Logs or rejects the warnings of one client. docs/warnings.md describes them."""
+"""Logs or rejects the warnings and guards of one client. docs/warnings.md describes them."""
 
 from __future__ import annotations
 
 import logging
 import os
+import re
 from collections.abc import Iterable
 from typing import Any, Callable
 
@@ -17,6 +18,7 @@ REJECTED = "WARNING_REJECTED"
 CODES_MAX = 200
 QUEUES_PER_CODE_MAX = 100
 ZEROS_MAX = 10_000
+_CODE = re.compile("[a-z0-9_]+")  # Other text could make a header invalid.
 
 
 def _rejects(mode: str | None) -> bool:
@@ -30,10 +32,10 @@ def _rejects(mode: str | None) -> bool:
     return word == "error"
 
 
-def _codes(given: str | Iterable[str] | None) -> frozenset[str]:
+def codes_of(given: str | Iterable[str] | None, name: str) -> frozenset[str]:
+    """Reads the option `name`, or its environment variable if the option is None."""
     if given is None:
-        given = os.environ.get("HOLDFAST_SILENCE_WARNINGS", "")
-    name = "silence_warnings"
+        given = os.environ.get(f"HOLDFAST_{name.upper()}", "")
     codes = given.split(",") if isinstance(given, str) else _checks.several(given, name)
     return frozenset(_checks.text(code, name).strip().lower() for code in codes) - {""}
 
@@ -59,21 +61,33 @@ class Warnings:
     Thread-safe without a lock, because forks and signal handlers use it too. Threads that race can
     exceed a bound by one entry each.
 
-    headers: ask the server to reject calls that would get a warning.
+    silenced: the codes that are silenced or accepted, which has the same effect.
+    rejects_calls: whether the server is asked to reject calls that would get a warning.
+    headers: name those warnings, and the guards that the server must let pass.
     forward: in a worker's child process, passes a code, a queue and a message to the worker, and
     returns whether it could.
     """
 
-    def __init__(self, mode: str | None, silenced: str | Iterable[str] | None) -> None:
+    def __init__(
+        self,
+        mode: str | None,
+        silenced: str | Iterable[str] | None,
+        accepted: str | Iterable[str] | None,
+    ) -> None:
         """Reads the environment for an argument that is None."""
         self._rejects = _rejects(mode)
-        self.silenced = _codes(silenced)
-        codes = ",".join(
+        self.silenced = codes_of(silenced, "silence_warnings") | codes_of(accepted, "accept")
+        rejected = [
             code
             for code, kind in WARNING_KINDS.items()
             if kind.from_server and self._is_rejected(code)
-        )
-        self.headers = (("holdfast-reject-warnings", codes),) if codes else ()
+        ]
+        self.rejects_calls = bool(rejected)
+        lists = {
+            "holdfast-reject-warnings": rejected,
+            "holdfast-accept": sorted(filter(_CODE.fullmatch, self.silenced)),
+        }
+        self.headers = tuple((name, ",".join(codes)) for name, codes in lists.items() if codes)
         self.forward: Callable[[str, str, str], bool] | None = None
         self._queues: dict[str, dict[str, object]] = {}  # by code
         self._full: dict[str, object] = {}  # codes at their bound; "" for the bound of codes
@@ -98,9 +112,11 @@ class Warnings:
         self.show(code, queue, _message(code, detail))
 
     def warn_or_reject(self, code: str, queue: str, detail: str) -> None:
-        """Like warn, for a call that has not been sent. With "error", it raises a HoldfastError."""
-        if self._is_rejected(code):
-            line = _line(code, queue, _message(code, detail))
+        """Like warn, for a call that has not been sent. A guard or "error" makes it raise."""
+        is_guarded = WARNING_KINDS[code].guard and code not in self.silenced
+        if is_guarded or self._is_rejected(code):
+            way_on = f" To go ahead anyway, give {code} in the client's option accept."
+            line = _line(code, queue, _message(code, detail) + way_on * is_guarded)
             raise HoldfastError(
                 line, reason=REJECTED, code="FAILED_PRECONDITION", outcome_known=True
             )

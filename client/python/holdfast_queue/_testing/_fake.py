@@ -11,7 +11,7 @@ from .._client._interfaces import Sender, StandIn
 from .._job._job import Job, from_message
 from .._job._job_info import JobInfo
 from .._job._loop import in_own_task
-from .._job._outcomes import HandlerCancelled, Outcome, apply_backoff, verdict_of
+from .._job._outcomes import HandlerCancelled, Outcome, verdict_of
 from .._job._progress import Reported, touch_with_progress
 from .._model import _checks
 from .._model._attributes import to_typed_attributes
@@ -241,9 +241,8 @@ class FakeHoldfast(Client, StandIn):
                 verdict = after_refusal(refusal)
                 error = verdict.error
         if self._server.connected:
-            backoff = worker.options.backoff
-            if not Policies(self._calls, backoff).decide(job.queue):
-                verdict = apply_backoff(verdict, job.failures, backoff, spread=0)
+            retries = Policies(self._calls, worker.options.backoff).of(job.queue)
+            verdict = retries.apply(verdict, job.failures, 0, spread=0)
             # The server refuses it if the lease has ended.
             self._server.call(*settlement(verdict, [job], worker.options.name), 1)
         if error is not None and not isinstance(error, (Outcome, HandlerCancelled)) and not retry:

@@ -165,7 +165,7 @@ _RULES: dict[str, dict[str, Rule]] = {
     },
     "DeleteRequest": {**_LEASES, "results": anything, "worker": anything},
     "TouchRequest": {"leases": _items(), "lease": LEASE, "progress": anything},
-    "BuryRequest": {**_LEASES, "failure": anything},
+    "BuryRequest": {**_LEASES, "failure": anything, "attempts_exhausted": anything},
     "ReleaseRequest": {
         **_LEASES,
         "mode": number(0, 2),
@@ -175,7 +175,12 @@ _RULES: dict[str, dict[str, Rule]] = {
         "hold_queue": span(0, 3600),
         "hold_group": span(0, 3600),
     },
-    "KickRequest": {"queue": queue_name, "max_jobs": number(1, 10**6), **_REQUEST_ID},
+    "KickRequest": {
+        "queue": queue_name,
+        "max_jobs": number(1, 10**6),
+        "from": number(0, 3),
+        **_REQUEST_ID,
+    },
     "KickJobsRequest": {"job_ids": _items(_ID), **_REQUEST_ID},
     "DeleteJobsRequest": {
         "job_ids": _items(_ID),

@@ -15,6 +15,8 @@ from .._model._durations import from_proto, to_proto
 from .._model._errors import Unavailable, from_status
 from .._model._methods import READ_ONLY
 from .._model._protocol import (
+    KICK_BURIED_ELSE_DELAYED,
+    KICK_DELAYED,
     METHODS,
     OUTCOME_DONE,
     OUTCOME_PURGED,
@@ -26,7 +28,17 @@ from .._model._states import STATES
 from ._fake_attributes import attribute_fields
 from ._fake_history import FINISHED, LIMITS, keep_of, matches, payload_bytes
 from ._fake_rules import BODY_BYTES_DEFAULT, check_request, not_modelled
-from ._fake_state import BURIED, DELAYED, ENDLESS, READY, RESERVED, FakeState, Stored
+from ._fake_state import (
+    ATTEMPTS_EXHAUSTED,
+    BURIED,
+    BY_WORKER,
+    DELAYED,
+    ENDLESS,
+    READY,
+    RESERVED,
+    FakeState,
+    Stored,
+)
 
 _NAMES = {number: name for name, number in STATES.items()}
 
@@ -200,9 +212,12 @@ class FakeServer:
 
     def _Bury(self, request: Any) -> dict[str, Any]:
         def bury(job: Stored) -> None:
-            if request.failure.ListFields():
+            if request.attempts_exhausted:
+                job.failures += 1
+                self._state.record(job, CAUSE_FAILED, request.failure)
+            elif request.failure.ListFields():
                 self._state.record(job, CAUSE_BURIED, request.failure)
-            self._state.bury(job)
+            self._state.bury(job, ATTEMPTS_EXHAUSTED if request.attempts_exhausted else BY_WORKER)
 
         return self._settle(request.leases, bury)
 
@@ -236,8 +251,10 @@ class FakeServer:
 
     def _Kick(self, request: Any) -> dict[str, Any]:
         self._info(request.queue)
-        buried = self._state.of(request.queue, BURIED)
-        jobs = (buried or self._state.of(request.queue, DELAYED))[: request.max_jobs]
+        source, jobs = getattr(request, "from"), self._state.of(request.queue, BURIED)
+        if source == KICK_DELAYED or (source == KICK_BURIED_ELSE_DELAYED and not jobs):
+            jobs = self._state.of(request.queue, DELAYED)
+        del jobs[request.max_jobs :]
         for job in jobs:
             self._state.kick(job)
         return {"kicked_jobs": len(jobs)}

@@ -13,11 +13,13 @@ from typing import Any, Callable
 from .._job._failures import CAUSE_LEASE_EXPIRED
 from .._model._durations import from_proto, to_proto
 from .._model._protocol import (
+    GROUP_FAILURE_STOP,
     ON_REPEAT_REPLACE,
     OUTCOME_CANCELLED,
     OUTCOME_DEAD_LETTER,
     OUTCOME_DONE,
     OUTCOME_EXPIRED,
+    OUTCOME_PURGED,
     OUTCOME_REPLACED,
     SCOPE_DONE,
     SCOPE_WAITING,
@@ -240,6 +242,21 @@ class FakeState:
         if dedup.get(job.spec.dedup_key) == (job.id, ENDLESS):
             del dedup[job.spec.dedup_key]
 
+    def _end_window(self, job: Stored) -> None:
+        """Frees a key without a scope."""
+        dedup = self.queue(job.queue).dedup
+        if not job.spec.dedup_scope and dedup.get(job.spec.dedup_key, (0,))[0] == job.id:
+            del dedup[job.spec.dedup_key]
+
+    def pass_key(self, job: Stored, follow_up: Any) -> None:
+        """Lets a follow-up take the key of its job, which is done."""
+        own, spec = job.spec, follow_up.job
+        is_copy = (spec.body, spec.attributes, spec.group) == (own.body, own.attributes, own.group)
+        waits = from_proto(spec.delay) or spec.HasField("run_at")
+        has_key = (follow_up.queue, spec.dedup_key) == (job.queue, own.dedup_key)
+        if has_key and not follow_up.join_batch and (waits or not is_copy):
+            self._end_window(job)
+
     def wait(self, job: Stored, delay: float) -> None:
         job.state, job.ready_at = (DELAYED, self.now + delay) if delay > 0 else (READY, self.now)
 
@@ -271,8 +288,10 @@ class FakeState:
         self._free_key(job)
         job.failed_in = job.batch or job.failed_in
         self._leave_batch(job, "failed")
-        target = self.queue(job.queue).options.dead_letter_queue
-        if target and reason != BY_WORKER and "origin" not in job.facts:
+        options = self.queue(job.queue).options
+        stops_group = job.spec.group and options.group_failure == GROUP_FAILURE_STOP
+        stays = reason == BY_WORKER or stops_group
+        if (target := options.dead_letter_queue) and not stays and "origin" not in job.facts:
             self._send_letter(job, target)
 
     def _send_letter(self, job: Stored, target: str) -> None:
@@ -318,6 +337,8 @@ class FakeState:
     def delete(self, job: Stored, outcome: int = OUTCOME_CANCELLED, **end: Any) -> None:
         """end: further fields of its JobEnd."""
         self._leave_batch(job, _MEMBER_ENDS.get(outcome, "cancelled"))
+        if outcome in (OUTCOME_CANCELLED, OUTCOME_PURGED, OUTCOME_EXPIRED) and not job.token:
+            self._end_window(job)
         options = self.queue(job.queue).options
         self.history.finish(job, {"outcome": outcome, **end}, options, self.now)
         del self.jobs[job.id]

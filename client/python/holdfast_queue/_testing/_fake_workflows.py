@@ -85,6 +85,8 @@ class WorkflowFakeServer(SchedulingFakeServer):
             else:
                 result = fields.get("result")
                 self._state.delete(job, OUTCOME_DONE, result=result, worker=request.worker)
+                for one in request.follow_ups:
+                    self._state.pass_key(job, one)
 
         return self._settle([request.lease], complete)
 

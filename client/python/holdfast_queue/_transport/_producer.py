@@ -161,7 +161,7 @@ class Producer:
     def add_many(self, queue: str, specs: list[Any], timeout: float) -> list[Outcome]:
         """Waits for the outcome of each job. The timeout starts again for each."""
         bulk, count = Bulk(), 0
-        together = bulk if self._calls.warnings.headers else None
+        together = bulk if self._calls.warnings.rejects_calls else None
         unsent: list[Outcome] = []
         try:
             with self._lock:  # Otherwise a sender would take the first job alone.

@@ -165,6 +165,7 @@ class Chain:
             )
 
     def _succeed(self) -> None:
+        self._job._skipped_after_cancel = self._skipped and self._job.cancelled.is_set()
         self._keep_result()
         if self._watch is not None:
             self._watch.job_done(skipped=self._skipped, swallowed=self._raised)

@@ -352,7 +352,7 @@ def _run(job: Job, chain: Chain) -> tuple[Any, ...]:
         one._ended = True
         noted = [] if raised else [each.SerializeToString() for each in one._follow_ups.messages]
         failure = None if one._failure is None else _pack(one._failure)
-        ends.append((noted, one._result, failure, one._progress))
+        ends.append((noted, one._result, failure, one._progress, one._skipped_after_cancel))
     job._free_frames(*(one._failure for one in jobs_of(job)))
     return raised, ends
 

@@ -41,6 +41,8 @@ def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
         fields["worker"] = recorded_name(worker) if job._needs_result else ""
     elif verdict.kind == "suspended" and job._allows_waits and job._progress is not None:
         fields["progress"] = job._progress._asdict()
+    elif verdict.is_exhausted:
+        fields["attempts_exhausted"] = True
     request = messages.CompleteRequest(lease=lease, **fields)
     if job._ending is not None:
         request.MergeFrom(job._ending)

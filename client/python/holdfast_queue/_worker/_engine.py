@@ -23,10 +23,10 @@ from .._job._failures import log_failure, message_of
 from .._job._identity import identity
 from .._job._job import Job, from_message
 from .._job._outcomes import (
-    Bury,
     HandlerCancelled,
     JobTimeout,
     Outcome,
+    Retry,
     Return,
     Verdict,
     verdict_of,
@@ -138,8 +138,6 @@ class Engine:
         options = self._options
         subscribe: dict[str, Any] = {"queues": queues, "worker": identity(options.name)}
         subscribe["knows_waits"] = self._handlers.collected.keys().isdisjoint(queues)
-        if options.backoff.chosen_attempts:
-            subscribe["max_attempts"] = dict.fromkeys(queues, options.backoff.chosen_attempts)
         if options.lease:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:
@@ -297,11 +295,11 @@ class Engine:
                 self._launch(run)
 
     def _judge(self, run: Run) -> None:
-        if self._settler.policies.decide(run.job.queue):
-            self._resume(run)
+        job = run.job
+        if self._settler.policies.of(job.queue).is_spent(job.failures):
+            self._on_end(job, Retry(f"it has used up its attempts, with {job.failures} failures"))
         else:
-            self._settler.policies.note_limit(run.job.queue)
-            self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
+            self._resume(run)
 
     def _resume(self, run: Run) -> None:
         """Reads the job's steps, unless they came with it, and then starts its handler."""
@@ -472,7 +470,9 @@ class Engine:
             self._abandoned.pop(job.key, None)
             if run is not None:
                 run.drop_timer()
-                if run.why != "lost":  # under the lock, so that close() waits for the outcome
+                # The server accepts finished work until it hands the job out again.
+                if run.why != "lost" or (error is None and not job._skipped_after_cancel):
+                    # Under the lock, so that close() waits for the outcome.
                     self._settle(job, self._verdict(run, error))
             if not self._running:
                 self._changed.notify_all()
@@ -514,13 +514,15 @@ class Engine:
         if job._ending is not None and job._ending.mode:
             is_suspended = job._ending.mode == COMPLETE_SUSPEND
             return Verdict("suspended") if is_suspended else Verdict("buried", None, error)
+        if error is None and job._skipped_after_cancel and self._leases.was_overdue(job):
+            return Verdict("returned", 0.0)  # It may have left the job to another worker.
         if error is None or isinstance(error, Outcome):
             return verdict_of(error, stopping=False)
         if run.why == "timeout":
             limit = self._options.timeout_limit
             is_last = limit is not None and job.failures + 1 >= limit.attempts_max
             timeout = JobTimeout(self._handlers.of(job).timeout)
-            return Verdict("buried" if is_last else "failed", None, timeout)
+            return Verdict("buried" if is_last else "failed", None, timeout, is_last)
         # A job does not pay for an overdue renewal, but it does for an error in its handler.
         gave_up = job._gave_up_step or isinstance(error, (HandlerCancelled, asyncio.CancelledError))
         is_blameless = run.why == "stop" or (gave_up and self._leases.was_overdue(job))

@@ -83,7 +83,6 @@ class Feed:
         self._tries_socket = close_on_drain
         self._nodes = nodes = calls.nodes
         self._warnings = calls.warnings
-        self._headers = calls.warnings.headers  # until the first subscription has succeeded
         self._receiver = receiver
         self._subscribe = subscribe
         self._reports = LeaseReports(calls, subscribe["queues"])
@@ -180,7 +179,7 @@ class Feed:
     def _keep_linked(self) -> None:
         while not self._stopping.is_set():
             leader = self._routes.find(self._queue) if self._routes else None
-            metadata = asking_for_hint(self._queue) + self._headers
+            metadata = asking_for_hint(self._queue)
             link = Link(leader or self._nodes.current, self._nodes.reads, metadata)
             with self._lock:
                 if self._stopping.is_set():
@@ -238,7 +237,6 @@ class Feed:
         if response.warnings:
             self._warnings.receive(response.warnings)
         if response.HasField("window"):
-            self._headers = ()
             link.stream_key = response.window.stream_key
             link.adds_steps = response.window.adds_steps
             link.answered, link.can_skip = True, response.window.skips_queues

@@ -303,6 +303,8 @@ class ListEngine(Engine):
     def _own_verdict(self, job: Job, call: JobList, shared: Verdict) -> Verdict | None:
         """None: the verdict of the call applies."""
         error = job._failure
+        if isinstance(error, Skip) and self._leases.was_overdue(job):
+            return RETURNED
         if isinstance(error, Skip):  # A failed call has dropped its follow-ups, so it runs again.
             return shared if shared.kind == "done" else None
         if error is not None:

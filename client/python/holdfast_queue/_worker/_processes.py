@@ -97,8 +97,8 @@ def _ask_store(job: Job, method: str, argument: Any) -> Any:
 
 def _apply(jobs: list[Job], raised: Any, ends: list[Any]) -> BaseException | None:
     """Does to the jobs what the handler has done to their copies. Returns what it has raised."""
-    for job, (follow_ups, result, failure, progress) in zip(jobs, ends):
-        job._result, job._progress = result, progress
+    for job, (follow_ups, result, failure, progress, skipped) in zip(jobs, ends):
+        job._result, job._progress, job._skipped_after_cancel = result, progress, skipped
         for one in follow_ups:
             job._follow_ups.append(messages.FollowUp.FromString(one))
         if failure is not None:

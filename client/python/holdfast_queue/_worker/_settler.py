@@ -10,13 +10,13 @@ class: it leaves with the credit for its slot, and the stream's reader takes its
 from __future__ import annotations
 
 import threading
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Callable, Optional
 
 from .._job._failures import log_failure, recorded_name, to_report
 from .._job._job import Job
-from .._job._outcomes import Bury, Verdict, apply_backoff
+from .._job._outcomes import Verdict
 from .._model import _real_time as time
 from .._model._durations import to_proto
 from .._model._errors import HoldfastError, QueueFull, from_status, lacks_room
@@ -79,7 +79,6 @@ class Settler:
     ) -> None:
         """on_progress: called when `open` has fallen, or a job has begun to wait for room."""
         self._calls = calls
-        self._backoff = options.backoff
         self._name = options.name
         self._on_settled = on_settled
         self._on_progress = on_progress
@@ -87,7 +86,7 @@ class Settler:
         self.completer = Completer(
             self._complete, leases.call_later, self._completed, on_progress, blocked
         )
-        self.policies = Policies(calls, options.backoff, calls.warnings)
+        self.policies = Policies(calls, options.backoff)
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
         self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
@@ -216,13 +215,10 @@ class Settler:
             self._on_progress()
 
     def _send_all(self, batch: list[_Finished]) -> None:
-        kind = batch[0].verdict.kind
-        if kind == "failed":
+        if batch[0].verdict.kind == "failed":
             batch = list(map(self._after_failure, batch))
         for alike in _by_request(batch):
             self._send(alike)
-        if kind == "buried":
-            self._after_burials(batch)
 
     def _complete(self, job: Job, verdict: Verdict) -> HoldfastError | None:
         def note(response: Any) -> None:
@@ -254,25 +250,9 @@ class Settler:
         verdict, failures = one.verdict, 0 if one.job._has_advanced else one.job.failures
         if verdict.error is not None and not one.job._was_logged:
             log_failure(one.job, verdict.error, with_stack=False)
-        if not self.policies.decide(one.job.queue):
-            verdict = apply_backoff(verdict, failures, self._backoff)
-            if verdict.kind == "buried":
-                self.policies.note_limit(one.job.queue)
-        elif self._backoff.chosen_wait and not self.policies.knows(one.job.queue):
-            unlimited = replace(self._backoff, max_attempts=0)  # Only a burial could do harm.
-            verdict = apply_backoff(verdict, failures, unlimited)
-        return _Finished(one.job, verdict)
-
-    def _after_burials(self, batch: list[_Finished]) -> None:
-        """Django's backend counts attempts itself, and raises Bury at its limit."""
-        limits = {
-            one.job.queue: error._limit
-            for one in batch
-            if isinstance(error := one.verdict.error, Bury) and error._limit
-        }
-        for queue, limit in limits.items():
-            self.policies.decide(queue)
-            self.policies.note_limit(queue, limit)
+        retries = self.policies.of(one.job.queue)
+        losses = 0 if one.job._has_advanced else one.job._losses
+        return _Finished(one.job, retries.apply(verdict, failures, losses))
 
     def _send(self, batch: list[_Finished]) -> None:
         jobs = [one.job for one in batch]
@@ -364,7 +344,8 @@ def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
     for one in batch:
         verdict = one.verdict
         report = None if verdict.kind == "returned" else to_report(verdict.error, job=one.job)
-        key = (verdict.kind, verdict.delay, verdict.hold, verdict.hold_group, repr(report))
+        holds = verdict.hold, verdict.hold_group
+        key = (verdict.kind, verdict.delay, verdict.is_exhausted, holds, repr(report))
         alike = requests.setdefault(key, [[]])
         if report and (len(alike[-1]) + 1) * len(report["stack"].encode()) > _STACK_BYTES_MAX:
             alike.append([])
@@ -386,7 +367,9 @@ def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any
         return "Delete", messages.DeleteRequest(leases=leases)
     if kind == "buried":
         report = to_report(verdict.error, worker, jobs[0])
-        return "Bury", messages.BuryRequest(leases=leases, failure=report)
+        return "Bury", messages.BuryRequest(
+            leases=leases, failure=report, attempts_exhausted=verdict.is_exhausted
+        )
     mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
     fields = {} if delay is None else {"delay": to_proto(delay)}
     if verdict.hold:

@@ -103,11 +103,12 @@ class Worker:
     - `processes`: runs handlers in child processes, one job at a time in each. See below.
     - `max_jobs_per_child`, `max_memory_per_child`: with `processes`, replace a child once it has
       run so many jobs, or if more than so many bytes are resident after a job. No job fails for it.
-    - `max_attempts`, `backoff`: for queues without a retry policy. backoff is the wait after the
-      first failure, which doubles up to a day, 25 % more or less. It can also be a function of the
-      number of failures. With neither, the cluster's default policy applies; if it has none, they
-      are 25 and 2 s. The cluster's limit of attempts, 25 by default, always applies too, so
-      max_attempts="unlimited" removes only the worker's own limit.
+    - `max_attempts`: the failures that end a job. The lower of this and the queue's limit applies,
+      so "unlimited" removes only the worker's own limit.
+    - `backoff`: the wait after the first failure, which doubles up to a day, 25 % more or less. It
+      can also be a function of the number of failures. If the queue has its own retry policy, the
+      longer wait applies. With neither option, the cluster's default policy applies; if it has
+      none, they are 25 and 2 s.
     - `stop_timeout`: how long close() waits for handlers before it sets job.cancelled.
     - `on_disconnect`: "expire", or "release" to hand jobs out again as soon as the connection
       breaks, although their handlers may still run.

@@ -164,8 +164,7 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job, signal: GroupSigna
         _log_failure(result, error)
         _finish(backend, result, job, Status.FAILED)  # Receivers read sys.exc_info().
         burial = Bury(report["message"])
-        if not (is_done or isinstance(error, Bury)):
-            burial._limit = 'In Django, MAX_ATTEMPTS is the limit, unless it is "unlimited".'
+        burial._is_exhausted = not (is_done or isinstance(error, Bury))
         attach_report(burial, report)
         raise burial from error
     update(result, _return_value=value)

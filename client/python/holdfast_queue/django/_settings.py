@@ -16,6 +16,7 @@ from .._model import _checks
 from .._model._durations import seconds
 from .._model._limits import KEEP_MAX_S
 from .._model._unlimited import UNLIMITED
+from .._model._warnings import codes_of
 from ..outbox import Outbox
 
 _DEFAULTS: dict[str, Any] = {
@@ -25,6 +26,7 @@ _DEFAULTS: dict[str, Any] = {
     "TIMEOUT": CALL_TIMEOUT_S,
     "WARNINGS": None,
     "SILENCE_WARNINGS": None,
+    "ACCEPT": None,
     "QUEUE_PREFIX": "",
     "KEEP_RESULTS": "1d",
     "MAX_ATTEMPTS": 1,
@@ -75,6 +77,7 @@ class Settings:
             timeout=self._number("TIMEOUT"),
             warnings=self._value("WARNINGS"),
             silence_warnings=self._value("SILENCE_WARNINGS"),
+            accept=self._accepted(),
         )
 
     def queue(self, name: str) -> str:
@@ -86,6 +89,12 @@ class Settings:
                 "and must not begin with -"
             )
         return queue
+
+    def _accepted(self) -> frozenset[str]:
+        """A project that has silenced the system check of a guard has accepted that guard."""
+        codes = codes_of(self._value("ACCEPT"), "accept")
+        is_silenced = "holdfast.W001" in settings.SILENCED_SYSTEM_CHECKS
+        return codes | {"cron_either_day"} if is_silenced else codes
 
     def _value(self, name: str) -> Any:
         """Values often come from the environment, so they may be missing, empty or padded."""

@@ -35,17 +35,18 @@ class RulesTest(unittest.TestCase):
                 backoff_max={"seconds": longest},
                 multiplier_percent=percent,
             )
-            retries = Retries(policy_from_proto(policy), None)
+            retries = Retries(policy_from_proto(policy), Backoff(), server_decides=True)
             self.assertAlmostEqual(retries.wait(failures), wait, msg=row)
 
     def test_the_workers_wait(self) -> None:
         for failures, wait in cases("retries.txt", "own"):
-            self.assertEqual(Retries(None, Backoff()).wait(int(failures)), int(wait))
+            retries = Retries(None, Backoff(), server_decides=False)
+            self.assertEqual(retries.wait(int(failures)), int(wait))
 
     def test_the_last_attempt(self) -> None:
         for *numbers, is_last in cases("retries.txt", "last"):
             limit, own, failures, losses = map(int, numbers)
-            retries = Retries(RetryPolicy(limit), Backoff(own))
+            retries = Retries(RetryPolicy(limit), Backoff(chosen_attempts=own), server_decides=True)
             self.assertEqual(retries.is_last(failures, losses), is_last == "yes", numbers)
 
     def test_whose_policy_applies(self) -> None:
@@ -57,7 +58,7 @@ class RulesTest(unittest.TestCase):
                 retry_policy_is_default=is_default == "yes",
             )
             policies = Policies(calls, Backoff(chosen=chosen == "yes"))
-            self.assertEqual(policies.decide("q"), who == "server", row)
+            self.assertEqual(policies.of("q").server_decides, who == "server", row)
 
     def test_how_long_a_policy_is_kept(self) -> None:
         self.assertEqual(_policies._POLICY_S, int(dict(cases("retries.txt", "cache"))["python"]))

@@ -254,40 +254,32 @@ class HandlersTest(WarningsTest):
 
 
 class RetriesTest(WarningsTest):
-    def fail_after_change(self, ending: str, **options: Any) -> None:
-        """The queue changes after the subscription, so only the worker can notice it."""
-        self.attempt(
-            lambda job: fail(self.hf.update_queue(job.queue, **options)), ending, max_attempts=1
-        )
+    def test_the_lower_limit_applies(self) -> None:
+        for queues, workers, failures in ((5, 2, 2), (2, 5, 2), ("unlimited", 1, 1)):
+            self.hf.update_queue(self.queue, retry_policy=RetryPolicy(queues, 0.001))
+            with self.work(fail, max_attempts=workers):
+                job_id = self.hf.enqueue(self.queue, 1)
+                wait_until(lambda: self.hf.get_queue(self.queue).counts.buried)
+            job = self.hf.get_job(job_id)
+            self.assertEqual((job.attempts, job.failures), (failures, failures))
+            self.hf.purge_queue(self.queue)
 
-    def test_a_later_policy_overrides_the_limit(self) -> None:
-        self.fail_after_change("failed", retry_policy=RetryPolicy(max_attempts=1))
+    def test_the_longer_backoff_applies(self) -> None:
+        for queues, workers in (("1h", 0), (0.001, "1h")):
+            self.hf.update_queue(self.queue, retry_policy=RetryPolicy(5, queues))
+            with self.work(fail, backoff=workers):
+                self.failure(job_id := self.hf.enqueue(self.queue, 1))
+            job = self.hf.call("Peek", job_id=job_id).job
+            self.assertGreater(job.ready_time.seconds - job.create_time.seconds, 2000)
+
+    def test_the_workers_last_attempt_makes_a_dead_letter(self) -> None:
+        dead = f"{self.queue}.dead"
+        self.hf.update_queue(self.queue, dead_letter_queue=dead)
+        with self.work(fail, max_attempts=1):
+            self.hf.enqueue(self.queue, "lost address")
+            (letter,) = wait_until(lambda: self.hf.reserve(dead))
+        self.assertEqual(letter.data, "lost address")
         self.expect_codes()
-        self.fail_after_change("failed", retry_policy=RetryPolicy(max_attempts=5))
-        self.expect_codes("worker_retries_ignored")
-
-    def test_a_policy_overrides_the_backoff(self) -> None:
-        self.attempt(fail, "failed", backoff="1h")
-        self.hf.update_queue(self.queue, retry_policy=RetryPolicy(max_attempts=5))
-        self.attempt(fail, "failed")
-        self.expect_codes()
-        self.attempt(fail, "failed", backoff="1h")
-        self.expect_codes("worker_retries_ignored")
-
-    def test_the_limit_bypasses_a_later_dead_letter_queue(self) -> None:
-        self.attempt(fail, "buried", max_attempts=1)
-        self.expect_codes()
-        self.fail_after_change("buried", dead_letter_queue="dead")
-        self.expect_codes("worker_skips_dead_letters")
-
-    def test_run_raises_the_rejection_of_a_handler_for_lists(self) -> None:
-        self.hf.update_queue(self.queue, dead_letter_queue="dead")
-        worker = Worker(self.node.client(warnings="error"), max_attempts=1)
-        worker.jobs(self.queue)(fail)
-        impatience = threading.Timer(PATIENCE_S, worker.close)
-        impatience.start()
-        self.addCleanup(impatience.cancel)
-        self.assertRaisesRegex(HoldfastError, "worker_skips_dead_letters", worker.run)
 
 
 class SetupTest(WarningsTest):

@@ -18,9 +18,11 @@ export interface BatchOptions {
   /** For how long the batch can be read after its end. By default a day. */
   keep?: Span;
   /**
-   * The batch succeeds exactly if all the work that was added is done. It waits for a job that is
-   * kicked, and for the earlier job of a duplicate. If another batch has that job, the add rejects
-   * with JOB_IN_OTHER_BATCH.
+   * A cancel also deletes the batch's buried jobs, and those that it has adopted.
+   *
+   * A batch succeeds exactly if all the work that was added is done. It waits for a job that is
+   * kicked, and adopts the earlier job of a duplicate. If another batch has that job, the add rejects
+   * with JOB_IN_OTHER_BATCH. Below feature level 10, only a strict batch does this.
    */
   strict?: boolean;
 }

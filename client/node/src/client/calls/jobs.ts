@@ -1,6 +1,7 @@
 // The calls for single jobs: to kick and delete them, and to work on them without a Worker.
 
 import type { Status } from '../../generated/google/rpc/status';
+import { KickFrom, type KickResponse } from '../../generated/holdfast/v1/holdfast';
 import { CompleteMode, ReleaseMode } from '../../generated/holdfast/v1/settle';
 import { Cancellation } from '../../job/cancellation';
 import { Job } from '../../job/job';
@@ -86,7 +87,14 @@ const COMPLETE_OPTIONS = new OptionNames<CompleteOptions>('complete', [
 const DONE_OPTIONS = new OptionNames<{ result?: unknown }>('delete', ['result']);
 const MODES = { delete: CompleteMode.DELETE, fail: CompleteMode.FAIL, bury: CompleteMode.BURY };
 const BURY_OPTIONS = new OptionNames<{ error?: unknown }>('bury', ['error']);
-const KICK_OPTIONS = new OptionNames<{ includeSleeping?: boolean }>('kick', ['includeSleeping']);
+export interface KickOptions {
+  /** Takes delayed jobs instead of buried ones. */
+  delayed?: boolean;
+  /** With `delayed`, also ends the sleeps of workflows. */
+  includeSleeping?: boolean;
+}
+
+const KICK_OPTIONS = new OptionNames<KickOptions>('kick', ['delayed', 'includeSleeping']);
 const KICK_JOBS_OPTIONS = new OptionNames<{ steps?: string[] }>('kickJobs', ['steps']);
 const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs', [
   'cancelReserved',
@@ -133,17 +141,30 @@ export async function kick(
   client: Caller,
   queue: string,
   maxJobs: number,
-  options?: { includeSleeping?: boolean },
+  options?: KickOptions,
 ): Promise<number> {
-  const { includeSleeping: given } = KICK_OPTIONS.read(options);
-  const includeSleeping = optional(toFlag, given, 'includeSleeping');
+  const given = KICK_OPTIONS.read(options);
+  const includeSleeping = optional(toFlag, given.includeSleeping, 'includeSleeping');
+  const from = optional(toFlag, given.delayed, 'delayed') ? KickFrom.DELAYED : KickFrom.BURIED;
+  if (includeSleeping && from === KickFrom.BURIED) {
+    throw new TypeError('includeSleeping needs `delayed: true`, because a sleeping job is delayed');
+  }
   const name = toText(queue, 'queue');
   const most = maxJobs === Infinity ? maxJobs : Number(toUint64(numeric(maxJobs), 'maxJobs'));
   let kicked = 0;
   while (kicked < most) {
     const step = Math.min(KICKED_PER_CALL, most - kicked);
-    const request = { queue: name, maxJobs: step, includeSleeping };
-    const { kickedJobs } = await client.service.call('kick', request);
+    const request = { queue: name, maxJobs: step, from, includeSleeping };
+    let response: KickResponse;
+    try {
+      response = await client.service.call('kick', request);
+    } catch (error) {
+      if (kicked === 0 || (error as HoldfastError).reason !== 'WARNING_REJECTED') throw error;
+      client.warningLog.log('kick_doubles_job', name, 'The other jobs stay buried.');
+      break;
+    }
+    const { kickedJobs, skippedDoubles: skipped } = response;
+    if (skipped) client.warningLog.log('kick_doubles_job', name, `Jobs that stay buried: ${skipped}.`);
     kicked += Number(kickedJobs);
     if (Number(kickedJobs) < step) break;
   }

@@ -40,6 +40,8 @@ final class Attempt {
   volatile Job<?> job;
   /** Whether {@link Runs} keeps the job in order with the others of its group. */
   volatile boolean ordered;
+  /** Whether its handler ended before the job was cancelled. */
+  volatile boolean ranUncancelled;
   /** Whether it must not share a call, whatever the retry policy is. */
   boolean alone;
   /** Whether the server has reported that the job no longer exists. */
@@ -95,6 +97,14 @@ final class Attempt {
     if (next != State.ENDED) {
       tally.jobs[next.ordinal()]++;
     }
+  }
+
+  /**
+   * Returns whether the outcome is worth sending after the lease has ended. The server accepts
+   * finished work until it hands the job out again.
+   */
+  boolean countsLate(Outcome own, boolean isShared) {
+    return own.ending() == Ending.DONE && ranUncancelled && !isShared && !ordered && !isDeleted();
   }
 
   boolean isDeleted() {

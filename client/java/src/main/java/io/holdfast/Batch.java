@@ -58,9 +58,12 @@ public final class Batch {
   }
 
   /**
-   * Makes the batch succeed exactly if all the work that is added from now on is done. It adopts
-   * the earlier job of a duplicate, and counts kicked jobs again. If another batch has that job,
-   * the add fails with JOB_IN_OTHER_BATCH. Requires feature level 7.
+   * Makes a cancel also delete the batch's buried jobs, and those that it has adopted. Requires
+   * feature level 7.
+   *
+   * <p>A batch succeeds exactly if all the work that was added is done. It adopts the earlier job
+   * of a duplicate, and counts kicked jobs again. If another batch has that job, the add fails with
+   * JOB_IN_OTHER_BATCH. Below feature level 10, only a strict batch does this.
    */
   public synchronized Batch strict() {
     openSpec().setStrict(true);

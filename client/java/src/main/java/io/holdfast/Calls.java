@@ -383,7 +383,7 @@ final class Calls {
       void send() {
         Q sent = tries == 0 || Requests.waitOf(request).isZero()
             ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
-        Metadata headers = warnings.withRejections(new Metadata());
+        Metadata headers = warnings.withCodes(new Metadata());
         Duration wait = waitEnd.left();
         Duration limit = limitAt(node);
         OldServers.check(node, request, () -> limitAt(node))

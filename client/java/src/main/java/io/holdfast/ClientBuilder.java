@@ -36,6 +36,7 @@ public final class ClientBuilder {
   private Environment environment = new Environment(System.getenv());
   private WarningMode warningMode;
   private List<String> silenced;
+  private List<String> accepted;
   private BooleanSupplier inTransaction = () -> false;
 
   ClientBuilder(String endpoints) {
@@ -142,9 +143,22 @@ public final class ClientBuilder {
    * are accepted. The default is HOLDFAST_SILENCE_WARNINGS, which separates them with commas.
    */
   public ClientBuilder silenceWarnings(String... codes) {
-    silenced = Stream.of(Checks.present(codes, "codes"))
-        .map(code -> Checks.present(code, "a code")).toList();
+    silenced = listOf(codes);
     return this;
+  }
+
+  /**
+   * Sets the guards that must not reject a call, such as "delay_beyond_ttl". Unknown codes are
+   * ignored. The default is HOLDFAST_ACCEPT, which separates them with commas.
+   */
+  public ClientBuilder accept(String... codes) {
+    accepted = listOf(codes);
+    return this;
+  }
+
+  private static List<String> listOf(String... codes) {
+    return Stream.of(Checks.present(codes, "codes"))
+        .map(code -> Checks.present(code, "a code")).toList();
   }
 
   /**
@@ -159,7 +173,8 @@ public final class ClientBuilder {
   /** Returns a client, which connects at its first call. */
   public Client build() {
     var warnings = new Warnings(warningMode == null ? environment.warnings() : warningMode,
-        silenced == null ? environment.silencedWarnings() : silenced);
+        silenced == null ? environment.silencedWarnings() : silenced,
+        accepted == null ? environment.acceptedGuards() : accepted);
     ChannelCredentials fixedTls = tls;
     String fixedName = serverName;
     CallCredentials bearer = token == null ? null : new BearerToken(token);

@@ -169,7 +169,6 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   private void addFeed(Calls calls, Feed.Room room, Subscribe.Builder subscription) {
-    settings.retries().announce(subscription);
     feeds.add(new Feed(calls, loop, probes, this, room, events, subscription.build()));
   }
 
@@ -270,7 +269,7 @@ final class Dispatcher implements Feed.Receiver {
       boolean repeats = shared && repeated.contains(attempt);
       if (!attempt.is(State.RAN)) {
         continue;
-      } else if (!leases.holds(attempt)) {
+      } else if (!leases.holds(attempt) && !attempt.countsLate(outcome, shared)) {
         end(attempt, outcome.isSettled() ? outcome : Outcome.plain(Ending.LOST, null));
         continue;
       } else if (attempt.job.cancelRequested || repeats && stoppedAt != null) {

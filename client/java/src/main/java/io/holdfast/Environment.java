@@ -51,6 +51,10 @@ record Environment(Map<String, String> variables) {
     return List.of(text("HOLDFAST_SILENCE_WARNINGS").split(","));
   }
 
+  List<String> acceptedGuards() {
+    return List.of(text("HOLDFAST_ACCEPT").split(","));
+  }
+
   private boolean usesTls() {
     String value = text("HOLDFAST_USE_TLS");
     return switch (value.toLowerCase(Locale.ROOT)) {

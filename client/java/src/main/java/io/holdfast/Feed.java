@@ -84,7 +84,6 @@ final class Feed {
   private int failures;
   private int stalls; // Subscriptions in a row that got no response, although a probe did.
   private boolean outageReported;
-  private boolean subscribedOnce;
   private boolean stopping;
 
   Feed(Calls calls, Loop loop, Probes probes, Receiver receiver, Room room, Events events,
@@ -155,9 +154,8 @@ final class Feed {
       current = new Link(nodes.pick(routeKey));
       links.add(current);
       Metadata headers = Node.askingFor(routeKey);
-      // A later change of the queue must not end a running worker at its next reconnection.
       current.node.watch(0).follow(current.onMove);
-      current.call.start(current, subscribedOnce ? headers : warnings.withRejections(headers));
+      current.call.start(current, headers);
       current.call.request(1);
       // Credits follow the answer, so a node that is given up before then holds no jobs for us.
       current.call.sendMessage(WorkRequest.newBuilder().setSubscribe(subscription).build());
@@ -169,7 +167,6 @@ final class Feed {
     link.quietAt = Deadline.after(QUIET);
     warnings.log(response.getWarningsList());
     if (!link.answered && link == current) {
-      subscribedOnce = true;
       link.answered = true;
       link.canSkip = response.getWindow().getSkipsQueues();
       link.key = response.getWindow().getStreamKey();

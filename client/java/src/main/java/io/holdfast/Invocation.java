@@ -54,6 +54,7 @@ final class Invocation {
   /** How many jobs the handler has received. */
   volatile int received;
 
+  private List<Attempt> started; // Unlike attempts, it is not bound to the loop.
   private Thread thread;
   private Cancel cancel;
   private TimeoutException timedOut;
@@ -116,6 +117,7 @@ final class Invocation {
       attempts.get(i).moveTo(Attempt.State.RUNNING);
       jobs[i] = attempts.get(i).job;
     }
+    started = List.copyOf(attempts);
     received = jobs.length;
     timeoutEnd = binding.timeout().isZero() ? null : Deadline.after(binding.timeout());
     whole = binding.takesMany() ? binding.newJob(jobs[0].info()) : jobs[0];
@@ -198,6 +200,7 @@ final class Invocation {
     boolean stepsMissing = false;
     try {
       if (bind(Thread.currentThread()) == null) {
+        jobs[0].settler.retries.checkNotSpent(jobs[0]); // Such a job never shares a call.
         stepsMissing = !readSteps();
         returned = stepsMissing ? null : binding.body().run(this);
         if (whole.workflow != null && !returned.skipped()) {
@@ -213,6 +216,7 @@ final class Invocation {
     }
     Cancel reason = bind(null);
     Thread.interrupted();
+    started.forEach(attempt -> attempt.ranUncancelled = !attempt.job.cancelled);
     for (Job<?> job : jobs) {
       job.end();
     }

@@ -6,6 +6,7 @@ import holdfast.push.v1.PushGrpc;
 import io.holdfast.manage.v1.TaskAction;
 import io.holdfast.manage.v1.TaskSpec;
 import io.holdfast.v1.DeleteQueueRequest;
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.KickFrom;
 import io.holdfast.v1.KickRequest;
@@ -59,11 +60,17 @@ public sealed class JobQueue permits TypedQueue {
         ResumeQueueRequest.newBuilder().setQueue(name).build());
   }
 
-  /** Makes buried jobs ready, or delayed ones if none is buried. Returns how many. */
+  /**
+   * Makes buried jobs ready, and returns how many. A job stays buried if an unfinished one has its
+   * dedup key; see the guard kick_doubles_job.
+   */
   public long kick(int maxJobs) {
-    Checks.range(maxJobs, 1, Integer.MAX_VALUE, "maxJobs");
-    long buried = kick(maxJobs, KickFrom.KICK_FROM_BURIED);
-    return buried > 0 ? buried : kick(maxJobs, KickFrom.KICK_FROM_DELAYED);
+    return kick(maxJobs, KickFrom.KICK_FROM_BURIED);
+  }
+
+  /** Makes delayed jobs ready, and returns how many. */
+  public long kickDelayed(int maxJobs) {
+    return kick(maxJobs, KickFrom.KICK_FROM_DELAYED);
   }
 
   /** Deletes all jobs, and returns how many. The queue's options and records stay. */
@@ -148,15 +155,35 @@ public sealed class JobQueue permits TypedQueue {
 
   /** Works in steps, because only a kick of up to 1,000 jobs is safe to retry. */
   private long kick(int maxJobs, KickFrom from) {
+    Checks.range(maxJobs, 1, Integer.MAX_VALUE, "maxJobs");
     var request = KickRequest.newBuilder().setQueue(name).setFrom(from);
     long total = 0;
     long kicked;
     do {
       request.setMaxJobs((int) Math.min(maxJobs - total, ServerLimits.ITEMS_MAX));
-      kicked = client.call(HoldfastGrpc.getKickMethod(), request.build()).getKickedJobs();
+      kicked = kickOnce(request.build(), total > 0);
       total += kicked;
     } while (kicked == request.getMaxJobs() && total < maxJobs);
     return total;
+  }
+
+  /** An error would hide that earlier steps have kicked jobs, so a guard then only logs. */
+  private long kickOnce(KickRequest request, boolean hasKicked) {
+    Warnings warnings = client.calls.warnings;
+    try {
+      var response = client.call(HoldfastGrpc.getKickMethod(), request);
+      if (response.getSkippedDoubles() > 0) {
+        warnings.log(WarningKind.KICK_DOUBLES_JOB, name,
+            "Jobs that stay buried: " + response.getSkippedDoubles() + ".");
+      }
+      return response.getKickedJobs();
+    } catch (HoldfastException error) {
+      if (!hasKicked || !error.is(ErrorReason.WARNING_REJECTED)) {
+        throw error;
+      }
+      warnings.log(WarningKind.KICK_DOUBLES_JOB, name, "The other jobs stay buried.");
+      return 0;
+    }
   }
 
   private long purge(PurgeQueueRequest.Builder request) {

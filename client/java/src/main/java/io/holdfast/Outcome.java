@@ -11,7 +11,7 @@ import java.util.List;
 /**
  * What to tell the server about a job. The release has no lease yet, and holds the failure report.
  * The error is what the handler threw, or null. A workflow may set the Complete to send, which
- * also has no lease yet.
+ * also has no lease yet. A job is exhausted if the worker's limit of attempts buries it.
  */
 record Outcome(
     Ending ending,
@@ -19,12 +19,13 @@ record Outcome(
     WorkResult result,
     List<FollowUp> followUps,
     Throwable error,
-    CompleteRequest complete) {
+    CompleteRequest complete,
+    boolean isExhausted) {
   static final Outcome RETURNED = plain(Ending.RETURNED, null);
 
   Outcome(Ending ending, ReleaseRequest release, WorkResult result, List<FollowUp> followUps,
       Throwable error) {
-    this(ending, release, result, followUps, error, null);
+    this(ending, release, result, followUps, error, null, false);
   }
 
   static Outcome plain(Ending ending, Throwable error) {
@@ -59,7 +60,7 @@ record Outcome(
   }
 
   Outcome sentAs(CompleteRequest request) {
-    return new Outcome(ending, release, result, followUps, error, request);
+    return new Outcome(ending, release, result, followUps, error, request, isExhausted);
   }
 
   boolean isPlainDelete() {
@@ -82,11 +83,15 @@ record Outcome(
   /** The report has all that the server needs, and the exception may refer to much more. */
   Outcome withoutError() {
     return error == null || isSettled()
-        ? this : new Outcome(ending, release, result, followUps, null, complete);
+        ? this : new Outcome(ending, release, result, followUps, null, complete, isExhausted);
   }
 
   Outcome buried() {
     return new Outcome(Ending.BURIED, release, result, followUps, error);
+  }
+
+  Outcome exhausted() {
+    return new Outcome(Ending.BURIED, release, result, followUps, error, null, true);
   }
 
   Outcome delayed(Duration delay) {

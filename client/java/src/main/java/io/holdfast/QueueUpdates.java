@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.holdfast.v1.CancelMode;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.GetQueueDefaultsRequest;
 import io.holdfast.v1.HoldfastGrpc;
@@ -18,6 +19,9 @@ record QueueUpdates(Client client) {
     Queue before = queueOrDefaults(name);
     Queue.Builder after = before.toBuilder();
     change.accept(after);
+    if (after.getCancelMode() == CancelMode.CANCEL_MODE_AUTO) {
+      after.clearCancelMode(); // As the server reports it. An older one knows only this form.
+    }
     Queue changed = after.build();
     var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name))
         .setRetroactiveTtl(ttl == TtlChange.RETROACTIVE);
@@ -42,7 +46,7 @@ record QueueUpdates(Client client) {
     for (int attempt = 1; ; attempt++) {
       if (current.getRevision() == 0) {
         // A missing queue has no revision to expect.
-        current = create(request.build());
+        current = create(before.getName());
       }
       Queue.Builder queue = request.getQueueBuilder();
       queue.clearLabels().putAllLabels(current.getLabelsMap());
@@ -64,13 +68,8 @@ record QueueUpdates(Client client) {
     }
   }
 
-  /** If a warning can reject the update's other options, they come along, so no queue is left. */
-  private Queue create(UpdateQueueRequest update) {
-    var request = UpdateQueueRequest.newBuilder();
-    if (client.calls.warnings.serverMayReject()) {
-      request.mergeFrom(update).clearExpectedRevision().clearUpdateMask();
-    }
-    request.getQueueBuilder().setName(update.getQueue().getName()).clearLabels();
+  private Queue create(String name) {
+    var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name));
     return client.call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
   }
 

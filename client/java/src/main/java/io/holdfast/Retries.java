@@ -4,20 +4,23 @@ import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.Queue;
-import io.holdfast.v1.Subscribe;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Applies the worker's retry settings in queues without a policy of their own. Thread-safe. */
+/**
+ * Applies the worker's retry settings. Of these and a queue's policy, the lower limit and the
+ * longer wait count. Thread-safe.
+ */
 final class Retries {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Rules.FIRST_BACKOFF);
@@ -45,29 +48,26 @@ final class Retries {
     return failures -> Times.jitter(Times.doubled(first, failures - 1, Rules.LONGEST_BACKOFF));
   }
 
-  /** Adds the user's limit for each queue, so that the server can warn before a job fails. */
-  void announce(Subscribe.Builder subscription) {
-    if (hasOwnLimit) {
-      subscription.getQueuesList().forEach(name -> subscription.putMaxAttempts(name, maxAttempts));
+  /** Fails a job that must not start, as happens when its last attempt ended a worker. */
+  void checkNotSpent(Job<?> job) {
+    int failures = job.info().getFailures();
+    if (hasOwnLimit && failures >= maxAttempts) {
+      throw Verdict.retry("it has used up its attempts, with " + failures + " failures");
     }
   }
 
   CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
-    int failures = hasProgressed(job) ? 1 : job.info().getFailures() + 1;
+    int before = hasProgressed(job) ? 0 : job.info().getFailures();
+    int losses = hasProgressed(job) ? 0 : job.info().getLosses();
     Deadline leaseEnd = Deadline.after(Leases.outageLimit(job));
     var known = Calls.outlast(leaseEnd, HoldfastException::retryable, () -> rules(job.queue()))
         .exceptionally(this::withoutRules);
     return known.thenApplyAsync(rules -> {
-      boolean server = rules.serverDecides();
-      if (!server && maxAttempts > 0 && failures >= maxAttempts) {
-        String deadLetters = rules.queue().getDeadLetterQueue();
-        if (!deadLetters.isEmpty()) {
-          job.warn(WarningKind.WORKER_SKIPS_DEAD_LETTERS,
-              "Job " + job.id() + " will not move to " + deadLetters + ".");
-        }
-        return failure.buried();
+      if (rules.isLastAttempt(before, losses)) {
+        return rules.isServersLastAttempt(before, losses) ? failure : failure.exhausted();
       }
-      return server || failure.release().hasDelay() ? failure : failure.delayed(delay(failures));
+      return failure.release().hasDelay()
+          ? failure : ownWait(before + 1, rules).map(failure::delayed).orElse(failure);
     }, Futures.CALLBACKS);
   }
 
@@ -120,9 +120,18 @@ final class Retries {
     }
     int failures = attempt.job.info().getFailures() + 1;
     Duration wait = failure.release().hasDelay() ? Times.fromProto(failure.release().getDelay())
-        : rules.serverDecides() ? rules.serversBackoff(failures) : delay(failures);
+        : ownWait(failures, rules).orElseGet(() -> rules.serversBackoff(failures));
     // The margin covers the jitter, the release and the next hand-out.
     return attempt.ttlLeft().compareTo(wait.multipliedBy(2).plusSeconds(1)) < 0;
+  }
+
+  /** Returns the worker's wait, unless the server's applies. */
+  private Optional<Duration> ownWait(int failures, RetryRules rules) {
+    if (rules.serverDecides() && backoff == DEFAULT_BACKOFF) {
+      return Optional.empty();
+    }
+    return Optional.of(delay(failures)).filter(
+        wait -> !rules.serverDecides() || wait.compareTo(rules.serversBackoff(failures)) > 0);
   }
 
   private Duration delay(int failures) {
@@ -153,35 +162,20 @@ final class Retries {
 
   private RetryRules rulesOf(Queue queue, Throwable error) {
     if (error == null) {
-      boolean serverDecides = RetryRules.serverDecides(queue, chosen);
-      if (serverDecides) {
-        warnOfIgnoredSettings(queue);
-      }
-      return new RetryRules(queue, serverDecides, maxAttempts);
+      return withLimit(queue, RetryRules.serverDecides(queue, chosen));
     } else if (HoldfastException.of(error).is(ErrorReason.NOT_PERMITTED)) {
       return withoutRules(error);
     }
     throw HoldfastException.of(error);
   }
 
-  /**
-   * Our defaults must not override a policy that the worker cannot see. Neither must the user's
-   * settings, if only an outage hides the policy.
-   */
+  /** Our defaults must not override a policy that the worker cannot see, or an outage hides. */
   private RetryRules withoutRules(Throwable error) {
     boolean serverDecides = !chosen || HoldfastException.of(error).retryable();
-    return new RetryRules(Queue.getDefaultInstance(), serverDecides, maxAttempts);
+    return withLimit(Queue.getDefaultInstance(), serverDecides);
   }
 
-  private void warnOfIgnoredSettings(Queue queue) {
-    int limit = queue.getRetryPolicy().getMaxAttempts();
-    if (hasOwnLimit && maxAttempts != limit) {
-      calls.warnings.log(WarningKind.WORKER_RETRIES_IGNORED, queue.getName(),
-          "The worker has maxAttempts(" + maxAttempts + "), but the queue's limit is "
-              + (limit == 0 ? "unlimited" : Integer.toUnsignedString(limit)) + ".");
-    } else if (backoff != DEFAULT_BACKOFF) {
-      calls.warnings.log(
-          WarningKind.WORKER_RETRIES_IGNORED, queue.getName(), "The worker has a backoff.");
-    }
+  private RetryRules withLimit(Queue queue, boolean serverDecides) {
+    return new RetryRules(queue, serverDecides, hasOwnLimit || !serverDecides ? maxAttempts : 0);
   }
 }

@@ -9,8 +9,8 @@ import java.time.Duration;
  * The rules by which a worker's failed jobs of one queue are retried.
  *
  * @param queue its options, or the default instance if the worker cannot read them
- * @param serverDecides whether the worker's own limit and backoff are out of force
- * @param workersLimit 0 for none
+ * @param serverDecides whether its policy replaces the settings that the program has not chosen
+ * @param workersLimit the one that is in force, or 0 for none
  */
 record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
   /** The worker has {@code chosen} its retries if the program has set a limit or a backoff. */
@@ -28,7 +28,7 @@ record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
   /** Returns the lowest known limit of attempts, or 0 for none. */
   long limit() {
     long servers = Integer.toUnsignedLong(queue.getRetryPolicy().getMaxAttempts());
-    long own = serverDecides ? 0 : workersLimit;
+    long own = workersLimit;
     return servers == 0 || own == 0 ? servers + own : Math.min(servers, own);
   }
 
@@ -38,9 +38,12 @@ record RetryRules(Queue queue, boolean serverDecides, int workersLimit) {
 
   /** Losses count only toward the queue's limit. */
   boolean isLastAttempt(long failures, long losses) {
+    return isServersLastAttempt(failures, losses) || limit() != 0 && failures + 1 >= limit();
+  }
+
+  boolean isServersLastAttempt(long failures, long losses) {
     long servers = Integer.toUnsignedLong(queue.getRetryPolicy().getMaxAttempts());
-    return servers != 0 && failures + losses + 1 >= servers
-        || limit() != 0 && failures + 1 >= limit();
+    return servers != 0 && failures + losses + 1 >= servers;
   }
 
   /** Returns a job's share of a failed call. It skips a backoff in which its run would pass it. */

@@ -15,6 +15,7 @@ import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobState;
 import io.holdfast.v1.Lease;
 import io.holdfast.v1.LeaseResult;
+import io.holdfast.v1.ReleaseMode;
 import io.holdfast.v1.ReleaseRequest;
 import io.holdfast.v1.ReleaseResponse;
 import io.holdfast.v1.WorkResult;
@@ -150,10 +151,14 @@ final class Settler {
     }
     CompletableFuture<List<LeaseResult>> results;
     if (outcome.ending() == Ending.BURIED) {
-      var bury = BuryRequest.newBuilder().addLeases(lease).setFailure(release.getFailure());
+      var bury = BuryRequest.newBuilder().addLeases(lease).setFailure(release.getFailure())
+          .setAttemptsExhausted(outcome.isExhausted());
       results = send(HoldfastGrpc.getBuryMethod(), bury.build(),
           BuryResponse::getResultsList, job);
     } else {
+      if (release.getMode() == ReleaseMode.RELEASE_MODE_UNSPECIFIED) {
+        release.setMode(ReleaseMode.RELEASE_MODE_RETURN); // Without a mode, the job may back off.
+      }
       results = send(HoldfastGrpc.getReleaseMethod(), release.build(),
           ReleaseResponse::getResultsList, job);
     }

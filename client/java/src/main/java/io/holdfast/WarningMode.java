@@ -6,7 +6,7 @@ public enum WarningMode {
   WARN,
   /**
    * For tests and scripts: the call fails with WARNING_REJECTED, and changes nothing. Warnings
-   * about completions and reconnections, and those of later versions, are still only logged.
+   * about completions, and those of later versions, are still only logged.
    */
   ERROR
 }

@@ -23,20 +23,26 @@ import org.slf4j.helpers.NOPLogger;
 final class Warnings {
   private static final Logger LOG = LoggerFactory.getLogger(Client.class);
   private static final Metadata.Key<String> REJECT = Node.header("holdfast-reject-warnings");
+  private static final Metadata.Key<String> ACCEPT = Node.header("holdfast-accept");
   private static final int CODES_MAX = 200;
   private static final int QUEUES_MAX = 100;
 
   private final WarningMode mode;
   private final Set<String> silenced;
   private final String rejectedByServer;
+  private final String acceptedByServer;
   // The queues by code. One entry above QUEUES_MAX means that the limit has been reported.
   private final Map<String, Set<String>> shown = new HashMap<>();
   private boolean codesOverflowed;
 
-  Warnings(WarningMode mode, Collection<String> silencedCodes) {
+  /** Silencing a code and accepting it have the same effect. */
+  Warnings(WarningMode mode, Collection<String> silencedCodes, Collection<String> acceptedCodes) {
     this.mode = mode;
-    silenced = silencedCodes.stream()
+    silenced = Stream.concat(silencedCodes.stream(), acceptedCodes.stream())
         .map(code -> code.strip().toLowerCase(Locale.ROOT)).collect(Collectors.toSet());
+    // Other text could make the header invalid.
+    acceptedByServer =
+        silenced.stream().filter(code -> code.matches("\\w+")).collect(Collectors.joining(","));
     rejectedByServer = Stream.of(WarningKind.values())
         .filter(kind -> kind.fromServer && rejects(kind))
         .map(kind -> kind.code).collect(Collectors.joining(","));
@@ -46,23 +52,25 @@ final class Warnings {
     return silenced.contains(kind.code);
   }
 
-  boolean serverMayReject() {
-    return !rejectedByServer.isEmpty();
-  }
-
-  /** Adds the codes that the server must reject, if any, and returns the same headers. */
-  Metadata withRejections(Metadata headers) {
-    if (serverMayReject()) {
+  /** Adds the codes that the server must reject or let pass, and returns the same headers. */
+  Metadata withCodes(Metadata headers) {
+    if (!rejectedByServer.isEmpty()) {
       headers.put(REJECT, rejectedByServer);
+    }
+    if (!acceptedByServer.isEmpty()) {
+      headers.put(ACCEPT, acceptedByServer);
     }
     return headers;
   }
 
   /** For a call that has not been sent. Throws WARNING_REJECTED, or logs the warning. */
   void rejectOrLog(WarningKind kind, String queue, String detail) {
-    if (rejects(kind)) {
+    boolean isGuarded = kind.guard && !isSilenced(kind);
+    if (isGuarded || rejects(kind)) {
+      String wayOn =
+          isGuarded ? " To go ahead anyway, give " + kind.code + " to the client's accept." : "";
       throw new HoldfastException(Status.Code.FAILED_PRECONDITION, "WARNING_REJECTED",
-          line(kind.code, queue, detail + " " + kind.text));
+          line(kind.code, queue, detail + " " + kind.text + wayOn));
     }
     log(kind, queue, detail);
   }

@@ -253,8 +253,8 @@ public final class WorkerBuilder {
   }
 
   /**
-   * For queues without a retry policy, sets the failures that bury a job. The cluster's limit,
-   * 25 by default, always applies too. 0 means {@link #unlimitedAttempts}, with a warning.
+   * Sets the failures that end a job. The lower of this and the queue's limit applies. 0 means
+   * {@link #unlimitedAttempts}, but meets the guard zero_is_unlimited.
    */
   public WorkerBuilder maxAttempts(int attempts) {
     Checks.range(attempts, 0, Integer.MAX_VALUE, "maxAttempts");
@@ -270,12 +270,12 @@ public final class WorkerBuilder {
     return this;
   }
 
-  /** For queues without a retry policy, sets the first wait. It doubles up to a day. */
+  /** Sets the first wait, which doubles up to a day. A queue's own policy can make it longer. */
   public WorkerBuilder backoff(Duration first) {
     return backoff(Retries.doubling(Checks.timeout(first, "backoff")));
   }
 
-  /** For queues without a retry policy, computes the wait from the number of failures, from 1. */
+  /** Likewise, but computes the wait from the number of failures, from 1. */
   public WorkerBuilder backoff(IntFunction<Duration> wait) {
     backoff = Checks.present(wait, "backoff");
     return this;

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.holdfast.v1.CallWarning;
+import io.holdfast.v1.CancelMode;
 import io.holdfast.v1.ClusterView;
 import io.holdfast.v1.DedupScope;
 import io.holdfast.v1.Queue;
@@ -25,7 +26,9 @@ class CallWarningsTest extends WithWarnings {
 
   /** A program that ends right after a call with a warning. */
   public static void main(String[] args) {
-    Client.builder(args[0]).build().enqueue("short", DOOMED);
+    Client client = Client.builder(args[0]).build();
+    client.updateQueue("short", options -> options.setGroupRuns(true));
+    client.enqueue("short", "without a group");
   }
 
   @Test
@@ -58,12 +61,14 @@ class CallWarningsTest extends WithWarnings {
         "HOLDFAST_WARNINGS", " Error", "HOLDFAST_SILENCE_WARNINGS", "later, DELAY_BEYOND_TTL,"));
     try (Client silent = builder.build();
         Client rejecting = builder.silenceWarnings().build();
-        Client logging = builder.warnings(WarningMode.WARN).build()) {
+        Client guarded = builder.warnings(WarningMode.WARN).build();
+        Client accepting = builder.accept("delay_beyond_ttl").build()) {
       silent.enqueue(queue, DOOMED);
       expectReason("WARNING_REJECTED", () -> rejecting.enqueue(queue, DOOMED));
+      expectReason("WARNING_REJECTED", () -> guarded.enqueue(queue, DOOMED));
+      accepting.enqueue(queue, DOOMED);
       expectNoWarning();
-      logging.enqueue(queue, DOOMED);
-      expectOneWarning("delay_beyond_ttl", "queue " + queue + ": ");
+      assertEquals(2, counts().getDelayed());
     }
     var error = assertThrows(IllegalArgumentException.class,
         () -> Client.fromEnvironment(Map.of("HOLDFAST_WARNINGS", "off")).build());
@@ -88,39 +93,54 @@ class CallWarningsTest extends WithWarnings {
   }
 
   @Test
-  void policyWithoutBackoffWarnsAndLeavesTheQueueValueClean() {
-    hf.updateQueue(queue, options -> options.getRetryPolicyBuilder().setMaxAttempts(3));
-    expectNoWarning();
+  void unsetBackoffInheritsAndZeroDoesNot() {
     Queue changed = hf.updateQueue(
         queue, options -> options.setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(5)));
-    expectOneWarning("retry_without_backoff", queue);
-    assertEquals(List.of(), changed.getWarningsList());
+    assertEquals(1, changed.getRetryPolicy().getBackoffMin().getSeconds());
+    hf.updateQueue(queue,
+        options -> options.getRetryPolicyBuilder().setBackoffMin(Times.toProto(Duration.ZERO)));
+    changed = hf.updateQueue(queue, options -> options.getRetryPolicyBuilder().setMaxAttempts(3));
+    assertEquals(0, changed.getRetryPolicy().getBackoffMin().getSeconds());
   }
 
   @Test
-  void rejectedUpdateWithLabelsCreatesNoQueue() {
-    try (Client client = strict().build()) {
-      expectReason("WARNING_REJECTED", () -> client.updateQueue(queue, options ->
-          options.putLabels("a", "b").setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(5))));
-      expectReason("QUEUE_NOT_FOUND", () -> hf.getQueue(queue));
-      Queue created =
-          client.updateQueue(queue, options -> options.putLabels("a", "b").setMaxReserved(3));
-      assertEquals(Map.of("a", "b"), created.getLabelsMap());
-      assertEquals(3, created.getMaxReserved());
-    }
+  void cancelModeAutoReadsBackAsTheDefault() {
+    hf.updateQueue(queue, options -> options.setCancelMode(CancelMode.CANCEL_MODE_WAIT));
+    hf.updateQueue(queue, options -> options.setCancelMode(CancelMode.CANCEL_MODE_AUTO));
+    assertEquals(CancelMode.CANCEL_MODE_UNSPECIFIED, hf.getQueue(queue).getCancelMode());
   }
 
   @Test
-  void onlyARetroactiveTtlReachesWaitingJobs() {
+  void updateWithLabelsCreatesItsQueue() {
+    Queue created = hf.updateQueue(queue, options -> options.putLabels("a", "b").setMaxReserved(3));
+    assertEquals(Map.of("a", "b"), created.getLabelsMap());
+    assertEquals(3, created.getMaxReserved());
+  }
+
+  @Test
+  void longerTtlReachesWaitingJobsAndAShorterOneOnlyOnRequest() {
     hf.updateQueue(queue, options -> options.getTtlBuilder().setSeconds(3600));
     long id = hf.enqueue(queue, "x").id();
     long first = expiry(id);
-    hf.updateQueue(
-        queue, options -> options.getTtlBuilder().setSeconds(7200), TtlChange.RETROACTIVE);
-    expectNoWarning();
     hf.updateQueue(queue, options -> options.getTtlBuilder().setSeconds(86400));
-    expectOneWarning("ttl_not_retroactive", queue);
-    assertEquals(3600, expiry(id) - first, 60);
+    await(() -> expiry(id) - first > 80000);
+    hf.updateQueue(
+        queue, options -> options.getTtlBuilder().setSeconds(1800), TtlChange.RETROACTIVE);
+    await(() -> expiry(id) < first);
+    expectNoWarning();
+  }
+
+  @Test
+  void kickReportsTheDoublesThatItSkips() {
+    TypedQueue<String> jobs = hf.queue(queue, String.class);
+    for (String key : List.of("taken", "free")) {
+      jobs.enqueue(key, job -> job.dedupKey(key).dedupWindow(Duration.ofMillis(1)));
+      jobs.reserve(PATIENCE).orElseThrow().bury("bad");
+    }
+    await(() -> !jobs.enqueue("rival", job -> job.dedupKey("taken")).duplicate());
+    assertEquals(1, jobs.kick(5));
+    assertEquals(1, counts().getBuried());
+    assertEquals(1, log.with("Jobs that stay buried: 1.").size());
   }
 
   @Test

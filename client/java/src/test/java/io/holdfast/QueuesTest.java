@@ -32,13 +32,14 @@ class QueuesTest extends WithNode {
   }
 
   @Test
-  void kickTakesDelayedJobsOnlyIfNoneIsBuried() {
+  void kickTakesDelayedJobsOnlyOnRequest() {
     hf.enqueueAll(queue, Collections.nCopies(1200, LATER));
     hf.enqueue(queue, "x");
     reserve().bury("bad");
     assertEquals(1, typed().kick(5000));
-    assertEquals(1100, typed().kick(1100));
-    assertEquals(100, typed().kick(Integer.MAX_VALUE));
+    assertEquals(0, typed().kick(5000));
+    assertEquals(1100, typed().kickDelayed(1100));
+    assertEquals(100, typed().kickDelayed(Integer.MAX_VALUE));
   }
 
   @Test

@@ -2,11 +2,13 @@ package io.holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -19,46 +21,45 @@ class WorkerWarningsTest extends WithWarnings {
       @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean gift) {}
 
   @Test
-  void policyThatIsSetLaterOverridesTheWorkersLimit() {
-    Worker worker = failing().maxAttempts(1).build().start();
-    await(() -> worker.status().connected());
-    expectNoWarning();
-    allowAttempts(2);
-    expectFailure("x", "broken");
-    expectOneWarning("worker_retries_ignored", "maxAttempts(1), but the queue's limit is 2");
-  }
-
-  @Test
-  void policyOverridesTheWorkersBackoff() {
-    allowAttempts(2);
-    failOneJob(failing());
-    failOneJob(failing().maxAttempts(2));
-    expectNoWarning();
-    failOneJob(failing().backoff(Duration.ofHours(1)));
-    expectOneWarning("worker_retries_ignored", "has a backoff");
-  }
-
-  @Test
-  void workersLimitSkipsTheDeadLetterQueue() {
+  void lowerLimitApplies() {
+    allowAttempts(3);
     failOneJob(failing().maxAttempts(1));
-    Worker worker = failing().maxAttempts(1).build().start();
-    await(() -> worker.status().connected());
-    expectNoWarning();
-    hf.updateQueue(queue, options -> options.setDeadLetterQueue("dead"));
-    expectFailure("x", "broken");
-    expectOneWarning("worker_skips_dead_letters", "will not move to dead");
+    assertEquals(1, counts().getTotalFailed());
+    failOneJob(failing().maxAttempts(9));
+    assertEquals(1 + 3, counts().getTotalFailed());
   }
 
   @Test
-  void zeroAttemptsHaveAQuietSpelling() {
-    try (Client client = strict().build()) {
-      WorkerBuilder builder = Worker.builder(client).on(queue, String.class, job -> job.data());
-      expectReason("WARNING_REJECTED", builder.maxAttempts(0)::build);
-      builder.unlimitedAttempts().build();
+  void longerBackoffApplies() {
+    for (Duration workers : List.of(Duration.ofHours(1), Duration.ZERO)) {
+      hf.updateQueue(queue, options -> options.getRetryPolicyBuilder()
+          .setMaxAttempts(5).setBackoffMin(Times.toProto(Duration.ofHours(1).minus(workers))));
+      try (Worker worker = failing().backoff(workers).build().start()) {
+        long id = hf.enqueue(queue, "x").id();
+        await(() -> hf.getJob(id, String.class).info().getFailures() > 0);
+        var job = hf.getJob(id, String.class).info();
+        assertTrue(job.getReadyTime().getSeconds() - job.getCreateTime().getSeconds() > 2000);
+      }
+    }
+  }
+
+  @Test
+  void workersLastAttemptMakesADeadLetter() {
+    hf.updateQueue(queue, options -> options.setDeadLetterQueue("dead"));
+    failing().maxAttempts(1).build().start();
+    hf.enqueue(queue, "x");
+    assertEquals("x", hf.queue("dead", String.class).reserve(PATIENCE).orElseThrow().data());
+    assertEquals(0, counts().getBuried());
+  }
+
+  @Test
+  void zeroAttemptsNeedAcceptance() {
+    expectReason("WARNING_REJECTED", failing().maxAttempts(0)::build);
+    failing().unlimitedAttempts().build();
+    try (Client client = strict().accept("zero_is_unlimited").build()) {
+      Worker.builder(client).on(queue, String.class, job -> job.data()).maxAttempts(0).build();
     }
     expectNoWarning();
-    failing().maxAttempts(0).build();
-    expectOneWarning("zero_is_unlimited", "unlimitedAttempts()");
   }
 
   @Test

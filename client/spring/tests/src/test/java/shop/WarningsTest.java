@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.holdfast.Client;
+import io.holdfast.NewJob;
 import io.holdfast.spring.HoldfastTemplate;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -56,6 +58,16 @@ class WarningsTest extends NodeCase {
       transaction.execute(status -> client.enqueue("quiet", "nothing can roll back"));
       assertThat(client.getQueue("quiet").getCounts().getReady()).isEqualTo(4);
     });
+  }
+
+  @Test
+  void settingAcceptsAGuard() {
+    NewJob doomed = NewJob.of("x").delay(Duration.ofHours(2)).ttl(Duration.ofHours(1));
+    application().run(context ->
+        assertThatThrownBy(() -> context.getBean(Client.class).enqueue("doomed", doomed))
+            .hasMessageContaining("delay_beyond_ttl"));
+    application("holdfast.accept=delay_beyond_ttl").run(context ->
+        assertThat(context.getBean(Client.class).enqueue("doomed", doomed).id()).isPositive());
   }
 
   @Test

@@ -71,6 +71,7 @@ public final class HoldfastAutoConfiguration {
     builder.timeout(settings.timeout()).codec(codec).instrument(observations)
         .warnings(settings.warnings())
         .silenceWarnings(settings.silenceWarnings().toArray(String[]::new))
+        .accept(settings.accept().toArray(String[]::new))
         .transactionCheck(OpenTransactions::isBypassedByMistake);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     if (testNode != null) {

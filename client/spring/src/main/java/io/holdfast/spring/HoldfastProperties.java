@@ -42,6 +42,7 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
  * @param serverName The name in the nodes' certificates. The default is the endpoint's host.
  * @param warnings Whether a call with a warning is logged (warn) or rejected (error).
  * @param silenceWarnings The codes of warnings that are neither logged nor rejected.
+ * @param accept The codes of guards that must not reject a call.
  * @param timeout How long a call may take with its retries.
  */
 @ConfigurationProperties("holdfast")
@@ -56,6 +57,7 @@ record HoldfastProperties(
     String serverName,
     @DefaultValue("warn") WarningMode warnings,
     @DefaultValue List<String> silenceWarnings,
+    @DefaultValue List<String> accept,
     @DefaultValue("15s") @DurationUnit(ChronoUnit.SECONDS) Duration timeout,
     @DefaultValue Worker worker,
     @DefaultValue Outbox outbox) {
