@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = [
         "//tests/api/cli:children_test",
+        "//tests/api/cli:defaults_test",
         "//tests/api/cli:groups_test",
         "//tests/api/cli:habits_test",
         "//tests/api/cli:help_test",
@@ -88,6 +89,7 @@ holdfast_package(
         "//proto/holdfast/basic/v1:text",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/push/v1:push",
+        "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",
         "//queue",
         "//server/auth",

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/grpc_deadline.h"
+#include "base/warnings/warning_kind.h"
 #include "grpcpp/support/client_interceptor.h"
 
 namespace holdfast {
@@ -18,27 +19,32 @@ constexpr int kConnectMillisMax = 2'000;
 // c-ares asks the second name server after 5 s.
 constexpr int kLookUpMillisMax = 12'000;
 
-// Adds the token to each new call. gRPC's call credentials would work only with TLS.
-class BearerHeader final : public grpc::experimental::ClientInterceptorFactoryInterface {
+// Adds the token and the accepted guards to each new call. gRPC's call credentials would work only
+// with TLS.
+class ChannelHeaders final : public grpc::experimental::ClientInterceptorFactoryInterface {
  public:
-  explicit BearerHeader(ClientCredentials credentials) : credentials_(std::move(credentials)) {}
+  explicit ChannelHeaders(ChannelOptions options) : options_(std::move(options)) {}
 
   // Creates no interceptor, because one would send every read and write through the completion
   // queue a second time.
   grpc::experimental::Interceptor* CreateClientInterceptor(
       grpc::experimental::ClientRpcInfo* call) override {
-    const std::string header = AuthorizationOf(credentials_);
+    const std::string header = AuthorizationOf(options_.credentials);
     if (!header.empty()) call->client_context()->AddMetadata("authorization", header);
+    if (!options_.accept_header.empty()) {
+      call->client_context()->AddMetadata(kAcceptHeader, options_.accept_header);
+    }
     return nullptr;
   }
 
  private:
-  const ClientCredentials credentials_;
+  const ChannelOptions options_;
 };
 
 std::shared_ptr<grpc::Channel> OpenWithCredentials(const std::string& target,
-                                                   const ClientCredentials& credentials,
+                                                   const ChannelOptions& options,
                                                    grpc::ChannelArguments* arguments) {
+  const ClientCredentials& credentials = options.credentials;
   if (!CheckCredentials(credentials).ok()) return grpc::CreateChannel("", nullptr);
   if (!credentials.server_name.empty())
     arguments->SetSslTargetNameOverride(credentials.server_name);
@@ -48,8 +54,8 @@ std::shared_ptr<grpc::Channel> OpenWithCredentials(const std::string& target,
                                                      .pem_cert_chain = credentials.cert_pem})
                              : grpc::InsecureChannelCredentials();
   std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> interceptors;
-  if (!credentials.token.empty() || credentials.token_source) {
-    interceptors.push_back(std::make_unique<BearerHeader>(credentials));
+  if (!credentials.token.empty() || credentials.token_source || !options.accept_header.empty()) {
+    interceptors.push_back(std::make_unique<ChannelHeaders>(options));
   }
   return grpc::experimental::CreateCustomChannelWithInterceptors(target, transport, *arguments,
                                                                  std::move(interceptors));
@@ -82,7 +88,7 @@ std::shared_ptr<grpc::Channel> OpenChannel(const std::string& target,
   if (options.connection == ChannelOptions::Connection::kOwn) {
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   }
-  return OpenWithCredentials(target, options.credentials, &arguments);
+  return OpenWithCredentials(target, options, &arguments);
 }
 
 bool AwaitDecided(grpc::Channel* channel, absl::Duration timeout) {

@@ -27,6 +27,8 @@ struct ChannelOptions {
   ClientCredentials credentials = {};
   // The connection is closed if a ping gets no answer within this time.
   absl::Duration ping_timeout = absl::Seconds(4);
+  // Every call on the channel accepts these guards: ClientWarnings::AcceptHeader. Empty: none.
+  std::string accept_header = {};
 };
 
 // `target`: see GrpcTarget in endpoint_list.h. Connects when it is first used.

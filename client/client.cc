@@ -33,8 +33,10 @@ constexpr absl::Duration kLeaderAnswersWithin = absl::Seconds(5);
 // People are told of a node that made them wait for so long.
 constexpr absl::Duration kWorthANotice = absl::Seconds(1);
 
-ChannelOptions ChannelOptionsOf(const Client::Options& options) {
-  return {.message_bytes_max = options.message_bytes_max, .credentials = options.credentials};
+ChannelOptions ChannelOptionsOf(const Client::Options& options, const ClientWarnings& warnings) {
+  return {.message_bytes_max = options.message_bytes_max,
+          .credentials = options.credentials,
+          .accept_header = warnings.AcceptHeader()};
 }
 
 absl::Status CheckClientSettings(const Client::Options& options, const ClientWarnings& warnings) {
@@ -105,12 +107,15 @@ Client::Client(const Options& options) : Client(options, ParseEndpoints(options.
 // Without a usable endpoint there is one node that refuses every call.
 Client::Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints)
     : options_(options),
-      warnings_(options.warnings, options.silence_warnings),
+      warnings_({.mode = options.warnings,
+                 .silenced = options.silence_warnings,
+                 .accepted = options.accept}),
       status_(endpoints.ok() ? CheckClientSettings(options, warnings_) : endpoints.status()),
       endpoints_(endpoints.ok() ? *endpoints : std::vector<std::string>{""}),
-      nodes_(endpoints_, ChannelOptionsOf(options)),
-      routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
-                                      : nullptr),
+      nodes_(endpoints_, ChannelOptionsOf(options, warnings_)),
+      routes_(FollowsLeaders(options)
+                  ? std::make_unique<Routes>(ChannelOptionsOf(options, warnings_))
+                  : nullptr),
       joint_(SharesCalls(options) ? std::make_shared<JointCalls>(this) : nullptr) {
   if (status_.ok() && HasPlaintextToken(options.credentials)) WarnIfNotLocal(endpoints_);
 }
@@ -148,8 +153,8 @@ v1::Holdfast::Stub* Client::stub() {
   const bool by_name = UsesTls(options_.credentials) && options_.credentials.server_name.empty();
   if (nodes_.size() == 1 || by_name) return nodes_.current()->holdfast();
   absl::call_once(stub_once_, [this] {
-    stub_ =
-        v1::Holdfast::NewStub(OpenChannel(GrpcTargetOfAll(endpoints_), ChannelOptionsOf(options_)));
+    stub_ = v1::Holdfast::NewStub(
+        OpenChannel(GrpcTargetOfAll(endpoints_), ChannelOptionsOf(options_, warnings_)));
   });
   return stub_.get();
 }
@@ -259,6 +264,7 @@ absl::Status Client::TryNodes(MonotonicTime deadline, Repeat repeat, const Attem
   // Routed requests can always be repeated.
   if (const std::optional<absl::Status> direct = TryLeader(deadline, attempt, routing)) {
     answer = *direct;
+    if (IsQueueFull(answer)) return answer;
     if (!IsFaultOfNode(answer) && !IsPassing(answer)) return answer;
     if (!IsFaultOfNode(answer)) {
       const absl::Duration wait = std::max(pause, DetailsOf(answer).retry_after);
@@ -272,6 +278,7 @@ absl::Status Client::TryNodes(MonotonicTime deadline, Repeat repeat, const Attem
     bool sent = false;
     const absl::Status status = Try(*node.Connection(), deadline, repeat, attempt, routing, &sent);
     node.Record(status);
+    if (IsQueueFull(status)) return status;
     if (sent && !ExplainsMore(answer, status)) answer = status;
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;

@@ -5,12 +5,12 @@
 //   auto response = client.Call(&holdfast::v1::Holdfast::Stub::Kick, request);  // any other call
 //
 // Retries. A call that could not be executed, or whose answer is lost (IsPassing in status.h), is
-// repeated until the deadline: at the other nodes first, then with growing pauses. A request that
-// has a request_id field and none set gets one, so that a retry cannot do its work twice; the
-// cluster remembers it for as long as a retry may come, or until a later call releases it
-// (id_slot.h). Methods without that field do no harm when they are repeated. If an attempt may
-// have changed something, and a node rejects its retry without looking up the id (doubt.h), the
-// error is UNKNOWN with the reason OUTCOME_UNKNOWN.
+// repeated until the deadline: at the other nodes first, then with growing pauses. A full queue
+// fails the call at once. A request that has a request_id field and none set gets one, so that a
+// retry cannot do its work twice; the cluster remembers it for as long as a retry may come, or
+// until a later call releases it (id_slot.h). Methods without that field do no harm when they are
+// repeated. If an attempt may have changed something, and a node rejects its retry without looking
+// up the id (doubt.h), the error is UNKNOWN with the reason OUTCOME_UNKNOWN.
 //
 // Silence. If an enqueue or a settlement has no response after half a second, or longer in a slow
 // cluster, a copy with the same request id goes to another node (overlapped_call.h).
@@ -22,6 +22,7 @@
 // they share calls (joint_calls.h). So use one Client for all threads.
 //
 // Warnings. The client logs those of every response on standard error (client_warnings.h).
+// A guard fails its call with WARNING_REJECTED, unless Options::accept has its code.
 //
 // Thread-safety: thread-safe.
 
@@ -100,6 +101,9 @@ class Client {
     // The codes of warnings that are neither logged nor rejected, with commas between them.
     // Unset: HOLDFAST_SILENCE_WARNINGS.
     std::optional<std::string> silence_warnings = std::nullopt;
+    // The codes of guards that reject no call of this client, with commas between them. Silenced
+    // codes are accepted too. Unset: HOLDFAST_ACCEPT.
+    std::optional<std::string> accept = std::nullopt;
 
     // The default options, with the endpoint and credentials from the command line's variables:
     // HOLDFAST_ENDPOINT, _USE_TLS, _CA, _CERT, _KEY, _SERVER_NAME, _TOKEN and _TOKEN_FILE. An empty
@@ -164,7 +168,8 @@ class Client {
 
   // Calls a unary method of any service of the node. Errors: as the method documents them;
   // DEADLINE_EXCEEDED; UNIMPLEMENTED if the node would ignore UpdateQueueRequest.retroactive_ttl
-  // or KickJobsRequest.steps.
+  // or KickJobsRequest.steps. An enqueue adds all its jobs or none, unless it sets per_job_results.
+  // A Kick without `from` takes only buried jobs, also at a node of an earlier release.
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
@@ -200,7 +205,7 @@ class Client {
   Nodes* nodes() { return &nodes_; }
   // The leaders that nodes have named. nullptr: this client does not follow them.
   Routes* routes() { return routes_.get(); }
-  // Call does not cover streams, so their owners pass the header and the warnings through this.
+  // Call does not cover streams, so their owners reject and log warnings through this.
   ClientWarnings* warnings() { return &warnings_; }
   const Options& options() const { return options_; }
   // Calls on_notice: `node` failed with `why` and `next`, perhaps the same, is tried.
@@ -229,6 +234,9 @@ class Client {
     absl::Duration timeout = options_.timeout;
     Repeat repeat = Repeat::kAlways;
     std::optional<IdSlot> slot;
+    if constexpr (std::is_same_v<Request, v1::KickRequest>) {
+      if (request->from() == v1::KICK_FROM_UNSPECIFIED) request->set_from(v1::KICK_FROM_BURIED);
+    }
     if constexpr (requires { request->set_request_id(""); }) {
       if (request->request_id().empty() && MayHaveRequestId(*request)) {
         SetNewRequestId(request, &slot);
@@ -317,11 +325,15 @@ class Client {
   template <class Request>
   static void SetNewRequestId(Request* request, std::optional<IdSlot>* slot) {
     if constexpr (requires { request->request_id_in_slot(); }) {
-      bool is_in_series = false;
-      if constexpr (requires { request->request_sequence(); }) {
-        is_in_series = request->request_sequence() != 0;
+      bool suits_slot = true;
+      // A slot would turn an enqueue of all or nothing into one with results per job.
+      if constexpr (requires { request->per_job_results(); }) {
+        suits_slot = request->per_job_results();
       }
-      if (!is_in_series) {
+      if constexpr (requires { request->request_sequence(); }) {
+        suits_slot &= request->request_sequence() == 0;
+      }
+      if (suits_slot) {
         (slot->has_value() ? **slot : slot->emplace()).Identify(request);
         return;
       }

@@ -45,7 +45,7 @@ absl::StatusOr<Client::Options> Client::Options::FromEnvironment() {
                                  .key = file("HOLDFAST_KEY"),
                                  .token = file("HOLDFAST_TOKEN_FILE")};
   ASSIGN_OR_RETURN(options.credentials, LoadCredentials(files, options.credentials));
-  const ClientWarnings warnings(options.warnings, options.silence_warnings);
+  const ClientWarnings warnings({.mode = options.warnings});
   RETURN_IF_ERROR(warnings.status());
   return options;
 }

@@ -146,6 +146,7 @@ absl::StatusOr<PendingHandle> Client::EnqueuePending(const std::string& queue, s
   CallHook(options_.inject, &options.attributes);
   v1::EnqueuePendingRequest request;
   request.set_queue(queue);
+  request.set_per_job_results(true);  // for an id in a slot
   *request.mutable_timeout() = ToProto(timeout);
   *request.add_jobs() = SpecWithoutBody(options);
   request.mutable_jobs(0)->set_body(std::move(body));
@@ -211,6 +212,7 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
   while (jobs.size() < specs.size()) {
     v1::EnqueueRequest request;
     request.set_queue(queue);
+    request.set_per_job_results(true);
     size_t end = jobs.size();
     for (size_t bytes = 0; end < specs.size() && request.jobs_size() < kJobsPerCall; ++end) {
       bytes += specs[end].ByteSizeLong();

@@ -102,6 +102,7 @@ class ClientTest : public ::testing::Test {
         std::make_unique<Client>(Client::Options{.endpoint = absl::StrCat("127.0.0.1:", port)});
     request_.set_queue("q");
     request_.add_jobs()->set_body("x");
+    request_.set_per_job_results(true);
   }
 
   Recorder recorder_;
@@ -149,6 +150,28 @@ TEST_F(ClientTest, LeavesTheCallersRequestIdAlone) {
     EXPECT_FALSE(request.has_request_id_lifetime());
     EXPECT_FALSE(request.request_id_in_slot());
   }
+}
+
+// A slot would make the server add some of the jobs, and report success.
+TEST_F(ClientTest, PutsNoEnqueueOfAllOrNothingIntoASlot) {
+  request_.set_per_job_results(false);
+  ASSERT_TRUE(client_->Call(&v1::Holdfast::Stub::Enqueue, request_).ok());
+  const std::vector<v1::EnqueueRequest> seen = recorder_.seen();
+  ASSERT_EQ(seen.size(), 3u);
+  EXPECT_EQ(seen[0].request_id().size(), 32u);
+  EXPECT_EQ(seen[2].request_id(), seen[0].request_id());
+  EXPECT_FALSE(seen[2].request_id_in_slot());
+}
+
+// A node of 0.5.0 would take the delayed jobs if none is buried.
+TEST_F(ClientTest, KickNamesTheBuriedJobsUnlessItsCallerNamesOthers) {
+  v1::KickRequest request;
+  request.set_max_jobs(1001);
+  client_->Call(&v1::Holdfast::Stub::Kick, request).IgnoreError();
+  request.set_from(v1::KICK_FROM_DELAYED);
+  client_->Call(&v1::Holdfast::Stub::Kick, request).IgnoreError();
+  EXPECT_EQ(recorder_.kicks().at(0).from(), v1::KICK_FROM_BURIED);
+  EXPECT_EQ(recorder_.kicks().at(1).from(), v1::KICK_FROM_DELAYED);
 }
 
 TEST_F(ClientTest, PutsNoSeriesIntoASlot) {

@@ -1,11 +1,13 @@
 #include "client/client_warnings.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/printable.h"
 #include "client/status.h"
@@ -48,6 +50,12 @@ std::string CallWarningLine(const v1::CallWarning& warning) {
                       warning.message(), " [", warning.code(), "]");
 }
 
+std::string GuardErrorText(const v1::CallWarning& guard) {
+  return absl::StrCat("Nothing was done", guard.queue().empty() ? "" : " in queue ", guard.queue(),
+                      ". ", guard.message(), " To go ahead anyway, use --accept ", guard.code(),
+                      ". [", guard.code(), "]");
+}
+
 }  // namespace
 
 absl::StatusOr<WarningMode> ParseWarningMode(const std::string& text) {
@@ -58,11 +66,13 @@ absl::StatusOr<WarningMode> ParseWarningMode(const std::string& text) {
       absl::StrCat("must be warn or error, not '", Printable(text), "'"));
 }
 
-ClientWarnings::ClientWarnings(std::optional<WarningMode> mode,
-                               const std::optional<std::string>& silenced)
-    : mode_(ChooseWarningMode(mode)),
-      silenced_(
-          SplitWarningCodes(silenced.value_or(WarningVariable("HOLDFAST_SILENCE_WARNINGS")))) {
+ClientWarnings::ClientWarnings(const Options& options)
+    : mode_(ChooseWarningMode(options.mode)),
+      silenced_(SplitWarningCodes(
+          options.silenced.value_or(WarningVariable("HOLDFAST_SILENCE_WARNINGS")))),
+      accepted_(SplitWarningCodes(
+          absl::StrCat(options.accepted.value_or(WarningVariable("HOLDFAST_ACCEPT")), ",",
+                       absl::StrJoin(silenced_, ",")))) {
   for (const WarningKind* const kind : AllWarningKinds()) {
     if (!kind->is_from_server || !Rejects(*kind)) continue;
     rejected_codes_.append(rejected_codes_.empty() ? "" : ",").append(kind->code);
@@ -70,7 +80,17 @@ ClientWarnings::ClientWarnings(std::optional<WarningMode> mode,
 }
 
 bool ClientWarnings::Rejects(const WarningKind& kind) const {
-  return rejects() && kind.is_rejectable && !silenced_.contains(kind.code);
+  return rejects() && kind.is_rejectable && !Accepts(kind);
+}
+
+std::string ClientWarnings::AcceptHeader() const {
+  std::string header;
+  for (const std::string& code : accepted_) {
+    // gRPC aborts the process if a header has an illegal byte. Such a word is no code anyway.
+    if (!std::ranges::all_of(code, absl::ascii_isgraph)) continue;
+    absl::StrAppend(&header, header.empty() ? "" : ",", code);
+  }
+  return header;
 }
 
 void ClientWarnings::AskToReject(grpc::ClientContext* context) const {
@@ -88,8 +108,9 @@ void ClientWarnings::Log(const WarningKind& kind, const std::string& queue,
 
 absl::Status ClientWarnings::LogOrReject(const WarningKind& kind, const std::string& queue,
                                          const std::string& detail) {
+  if (kind.is_guard && Accepts(kind)) return absl::OkStatus();
   const v1::CallWarning warning = OwnCallWarning(kind, queue, detail);
-  if (!Rejects(kind)) {
+  if (!kind.is_guard && !Rejects(kind)) {
     LogOnce(warning);
     return absl::OkStatus();
   }
@@ -98,7 +119,7 @@ absl::Status ClientWarnings::LogOrReject(const WarningKind& kind, const std::str
   (*info.mutable_metadata())["warning"] = warning.code();
   google::rpc::Status error;
   error.set_code(grpc::FAILED_PRECONDITION);
-  error.set_message(Printable(CallWarningLine(warning)));
+  error.set_message(Printable(kind.is_guard ? GuardErrorText(warning) : CallWarningLine(warning)));
   error.add_details()->PackFrom(info);
   return FromRpcStatus(error);
 }

@@ -1,4 +1,5 @@
-// What one client does with warnings: it logs them on standard error, or has their calls rejected.
+// What one client does with warnings and guards. It logs a warning on standard error, or has its
+// call rejected. A guard rejects its call unless the client accepts it.
 //
 // Bounds: it logs each code once for each queue, for at most kWarnedQueuesMax queues of a code and
 // kWarnedCodesMax codes. At either limit, it says once that it shows no more.
@@ -38,13 +39,23 @@ class ClientWarnings {
   static constexpr size_t kWarnedQueuesMax = 100;
   static constexpr size_t kWarnedCodesMax = 200;
 
-  // `silenced`: codes, separated by commas. They are neither logged nor rejected. An unset argument
-  // comes from HOLDFAST_WARNINGS or HOLDFAST_SILENCE_WARNINGS.
-  ClientWarnings(std::optional<WarningMode> mode, const std::optional<std::string>& silenced);
+  // The codes are separated by commas. An unset member comes from its environment variable.
+  struct Options {
+    std::optional<WarningMode> mode = std::nullopt;  // HOLDFAST_WARNINGS
+    // Never logged, and accepted too. HOLDFAST_SILENCE_WARNINGS.
+    std::optional<std::string> silenced = std::nullopt;
+    // Never rejected. HOLDFAST_ACCEPT.
+    std::optional<std::string> accepted = std::nullopt;
+  };
+  explicit ClientWarnings(const Options& options);
 
   // INVALID_ARGUMENT: HOLDFAST_WARNINGS has a wrong value.
   const absl::Status& status() const { return mode_.status(); }
   bool rejects() const { return mode_.ok() && *mode_ == WarningMode::kError; }
+  // True if the code is accepted or silenced.
+  bool Accepts(const WarningKind& kind) const { return accepted_.contains(kind.code); }
+  // The value of the header kAcceptHeader, which has only printable ASCII. Empty: send none.
+  std::string AcceptHeader() const;
 
   // With kError, adds the header that lists the codes to reject. Call it before the call starts.
   void AskToReject(grpc::ClientContext* context) const;
@@ -52,8 +63,8 @@ class ClientWarnings {
   void Log(const google::protobuf::RepeatedPtrField<v1::CallWarning>& warnings);
   // Logs a warning that the client has found itself. `detail`: whole sentences, or empty.
   void Log(const WarningKind& kind, const std::string& queue, const std::string& detail);
-  // The same before a call is sent. If the warning is rejected, this logs nothing, and returns the
-  // error that a server would give.
+  // The same before a call is sent. If the call is rejected, this logs nothing, and returns the
+  // error that a server would give. A guard is never logged: it rejects the call, or is accepted.
   absl::Status LogOrReject(const WarningKind& kind, const std::string& queue,
                            const std::string& detail);
 
@@ -65,7 +76,8 @@ class ClientWarnings {
 
   const absl::StatusOr<WarningMode> mode_;
   const std::set<std::string, std::less<>> silenced_;
-  std::string rejected_codes_;  // constant after the constructor
+  const std::set<std::string, std::less<>> accepted_;  // includes silenced_
+  std::string rejected_codes_;                         // constant after the constructor
 
   absl::Mutex mutex_;
   // The queues by code. One queue above the limit means that the limit has been reported.

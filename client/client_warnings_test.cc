@@ -71,6 +71,11 @@ class WarningNode final : public v1::Holdfast::Service {
     const absl::MutexLock lock(&mutex_);
     return headers_;
   }
+  // The same for the codes to accept.
+  std::vector<std::string> accept_headers() const {
+    const absl::MutexLock lock(&mutex_);
+    return accept_headers_;
+  }
 
   // The response has no result, so the enqueue fails at once.
   grpc::Status Enqueue(grpc::ServerContext*, const v1::EnqueueRequest*,
@@ -111,20 +116,23 @@ class WarningNode final : public v1::Holdfast::Service {
   void Record(const grpc::ServerContext& context) {
     const absl::MutexLock lock(&mutex_);
     std::string& codes = headers_.emplace_back();
+    std::string& accepted = accept_headers_.emplace_back();
     for (const auto& [name, value] : context.client_metadata()) {
       if (name == kRejectWarningsHeader) codes.assign(value.data(), value.size());
+      if (name == kAcceptHeader) accepted.assign(value.data(), value.size());
     }
   }
 
   mutable absl::Mutex mutex_;
   std::vector<std::string> headers_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> accept_headers_ ABSL_GUARDED_BY(mutex_);
   VersionService admin_;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
 
 TEST(ClientWarnings, LogsEachCodeOnceForEachQueueUnlessItIsSilenced) {
-  ClientWarnings warnings(WarningMode::kWarn, " B ,unknown,");
+  ClientWarnings warnings({.silenced = " B ,unknown,"});
   google::protobuf::RepeatedPtrField<v1::CallWarning> list;
   for (const char* const queue : {"q", "", "q"}) {
     AddTestWarning("a", queue, &list);
@@ -142,22 +150,51 @@ TEST(ClientWarnings, SaysOnceThatItHasReachedALimit) {
     AddTestWarning("a", absl::StrCat(i), &queues);
     AddTestWarning(absl::StrCat(i), "q", &codes);
   }
-  std::string log = LogOf([&] { ClientWarnings(WarningMode::kWarn, "").Log(queues); });
+  std::string log = LogOf([&] { ClientWarnings({.silenced = ""}).Log(queues); });
   EXPECT_EQ(std::count(log.begin(), log.end(), '\n'), 101);
   EXPECT_TRUE(log.ends_with("are not shown [a]\n"));
-  log = LogOf([&] { ClientWarnings(WarningMode::kWarn, "").Log(codes); });
+  log = LogOf([&] { ClientWarnings({.silenced = ""}).Log(codes); });
   EXPECT_EQ(std::count(log.begin(), log.end(), '\n'), 201);
   EXPECT_TRUE(log.ends_with("are not shown [200]\n"));
 }
 
 TEST(ClientWarnings, RejectsItsOwnWarningsLikeAServer) {
-  ClientWarnings warnings(WarningMode::kError, "tiny_duration");
-  const absl::Status status = warnings.LogOrReject(kWarnZeroIsUnlimited, "q", "");
+  ClientWarnings warnings({.mode = WarningMode::kError, .silenced = "tiny_duration"});
+  const absl::Status status = warnings.LogOrReject(kWarnJobWithoutGroup, "q", "");
   EXPECT_TRUE(IsRejectedWarning(status) && NothingWasDone(status) && !IsPassing(status)) << status;
-  EXPECT_EQ(DetailsOf(status).warning, "zero_is_unlimited");
-  EXPECT_TRUE(absl::EndsWith(status.message(), " [zero_is_unlimited]"));
+  EXPECT_EQ(DetailsOf(status).warning, "job_without_group");
+  EXPECT_TRUE(absl::EndsWith(status.message(), " [job_without_group]"));
   EXPECT_TRUE(warnings.LogOrReject(kWarnTinyDuration, "q", "").ok());
   EXPECT_TRUE(warnings.LogOrReject(kWarnResultLost, "q", "").ok());
+}
+
+TEST(ClientWarnings, GuardRejectsUnlessItIsAcceptedOrSilenced) {
+  const auto meet = [](const char* silenced, const char* accepted) {
+    absl::Status status;
+    ClientWarnings warnings({WarningMode::kWarn, silenced, accepted});
+    EXPECT_EQ(LogOf([&] { status = warnings.LogOrReject(kWarnZeroIsUnlimited, "q", ""); }), "");
+    return status;
+  };
+  const absl::Status status = meet("a", "b");
+  EXPECT_TRUE(IsRejectedWarning(status) && NothingWasDone(status)) << status;
+  EXPECT_EQ(DetailsOf(status).warning, "zero_is_unlimited");
+  EXPECT_TRUE(absl::StrContains(status.message(), "--accept zero_is_unlimited")) << status;
+  EXPECT_TRUE(meet("zero_is_unlimited", "").ok());
+  EXPECT_TRUE(meet("", "a, ZERO_IS_UNLIMITED").ok());
+}
+
+TEST(ClientWarnings, EveryCallAndStreamNamesTheAcceptedAndSilencedCodes) {
+  WarningNode node;
+  Client::Options options = node.Connection(WarningMode::kWarn, "of_a_settlement");
+  options.accept = "Of_A_Later_Release, n\xc3\xb6_code";
+  Client client(options);
+  EXPECT_TRUE(client.Call(&v1::Holdfast::Stub::UpdateQueue, v1::UpdateQueueRequest()).ok());
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 2},
+                [](const WorkItem&) { return Verdict::Done(); });
+  EXPECT_TRUE(worker.Run().ok());
+  const std::vector<std::string> headers = node.accept_headers();
+  ASSERT_GE(headers.size(), 3u);
+  for (const std::string& each : headers) EXPECT_EQ(each, "of_a_later_release,of_a_settlement");
 }
 
 TEST(ClientWarnings, CallAsksForRejectionsOnlyInErrorModeAndReturnsAPlainQueue) {

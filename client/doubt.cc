@@ -41,7 +41,8 @@ bool PrecedesRequestId(const absl::Status& error) {
   const std::string reason = DetailsOf(error).reason;
   // Of the rules for fields, only the size of a body differs between nodes.
   if (reason == "INVALID_FIELD") return absl::StrContains(error.message(), "body");
-  return absl::IsUnimplemented(error) ||
+  // The id does not remember a full queue, so an attempt that is still on its way may find room.
+  return absl::IsUnimplemented(error) || IsQueueFull(error) ||
          std::ranges::any_of(kReasons, [&](const char* each) { return reason == each; });
 }
 

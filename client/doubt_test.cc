@@ -19,12 +19,13 @@
 namespace holdfast {
 namespace {
 
-// Its retry delay exceeds the client's timeout, so it ends a call.
-grpc::Status LastingRejection(grpc::StatusCode code, const std::string& reason) {
+// Its default retry delay exceeds the client's timeout, so it ends a call.
+grpc::Status LastingRejection(grpc::StatusCode code, const std::string& reason,
+                              int retry_after_s = 3600) {
   google::rpc::ErrorInfo info;
   info.set_reason(reason);
   google::rpc::RetryInfo retry;
-  retry.mutable_retry_delay()->set_seconds(3600);
+  retry.mutable_retry_delay()->set_seconds(retry_after_s);
   google::rpc::Status details;
   details.add_details()->PackFrom(info);
   details.add_details()->PackFrom(retry);
@@ -96,6 +97,7 @@ TEST_F(DoubtTest, AnEarlyRejectionAfterALostResponseLeavesTheOutcomeUnknown) {
   const std::vector<std::pair<grpc::StatusCode, std::string>> rejections = {
       {grpc::RESOURCE_EXHAUSTED, "IDENTITY_LIMIT"},
       {grpc::RESOURCE_EXHAUSTED, "DISK_FULL"},
+      {grpc::RESOURCE_EXHAUSTED, "QUEUE_FULL_JOBS"},
       {grpc::UNAVAILABLE, "NODE_UNAVAILABLE"},
       {grpc::UNAUTHENTICATED, "NOT_AUTHENTICATED"},
       {grpc::PERMISSION_DENIED, "NOT_PERMITTED"},
@@ -108,6 +110,12 @@ TEST_F(DoubtTest, AnEarlyRejectionAfterALostResponseLeavesTheOutcomeUnknown) {
     EXPECT_TRUE(absl::StrContains(status.message(), reason)) << status;
     EXPECT_EQ(DetailsOf(EnqueueAfter({rejection})).reason, reason);
   }
+}
+
+TEST_F(DoubtTest, AFullQueueIsNotRetried) {
+  const absl::Status status =
+      EnqueueAfter({LastingRejection(grpc::RESOURCE_EXHAUSTED, "QUEUE_FULL_BYTES", 1)});
+  EXPECT_TRUE(IsQueueFull(status) && NothingWasDone(status)) << status;
 }
 
 TEST_F(DoubtTest, ARememberedRejectionHoldsForAllAttempts) {

@@ -44,6 +44,7 @@ class JobHandle {
   // Ends the lease as `verdict` says. Afterwards the handle holds no lease, even after an error:
   // a lease that could not be settled expires.
   // FAILED_PRECONDITION: the lease has ended or was settled. NOT_FOUND: the job is gone.
+  // From feature level 10, a done job is deleted after its lease too, until it is handed out again.
   // If a verdict's follow-ups are refused, for example because the outbox stays full until the
   // client's timeout, the handle keeps its lease.
   // Idempotency: retries carry a request id.

@@ -73,6 +73,7 @@ std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string
   return enqueues_.Run(queue, spec, [&](const std::vector<const v1::JobSpec*>& specs) {
     v1::EnqueueRequest request;
     request.set_queue(queue);
+    request.set_per_job_results(true);  // One caller's refused job must not fail the others.
     for (const v1::JobSpec* const each : specs) *request.add_jobs() = *each;
     const auto answer = CallFor<v1::EnqueueResponse>(specs.size(), std::move(request));
     std::vector<std::optional<absl::StatusOr<EnqueuedJob>>> jobs;

@@ -42,6 +42,7 @@ class NumberedJobs final : public v1::Holdfast::Service {
   grpc::Status Enqueue(grpc::ServerContext*, const v1::EnqueueRequest* request,
                        v1::EnqueueResponse* response) override {
     const size_t call = Admit(request->jobs_size());
+    EXPECT_TRUE(request->per_job_results() && request->request_id_in_slot());
     if (call == lost_call) return {grpc::StatusCode::UNAVAILABLE, "Socket closed"};
     if (request->jobs_size() > 1 && !refusal_of_many.ok()) return refusal_of_many;
     for (const v1::JobSpec& job : request->jobs()) {

@@ -31,7 +31,8 @@ class KeptStream {
   bool IsOld(MonotonicTime now) const { return now >= old_at_; }
 
   // Returns what Enqueue would have. nullopt: the stream has failed or was silent, so the outcome
-  // is unknown and the stream must be dropped. REQUIRES: only the queue, jobs and id are set.
+  // is unknown and the stream must be dropped. REQUIRES: only the queue, jobs, id and
+  // per_job_results are set.
   std::optional<grpc::Status> Send(const v1::EnqueueRequest& request, MonotonicTime deadline,
                                    v1::EnqueueResponse* response);
 

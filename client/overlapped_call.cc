@@ -19,7 +19,8 @@ using MessageBytes = grpc::SerializationTraits<grpc::protobuf::MessageLite>;
 
 // The cluster remembers OUTBOX_FULL, so every further copy would get it too.
 bool IsTemporaryForCopy(const absl::Status& error) {
-  return (IsPassing(error) && !IsOutboxFull(error)) || absl::IsDeadlineExceeded(error);
+  return (IsPassing(error) && !IsOutboxFull(error) && !IsQueueFull(error)) ||
+         absl::IsDeadlineExceeded(error);
 }
 
 }  // namespace

@@ -89,6 +89,10 @@ bool IsOutboxFull(const absl::Status& status) {
   return absl::IsResourceExhausted(status) && DetailsOf(status).reason == "OUTBOX_FULL";
 }
 
+bool IsQueueFull(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && DetailsOf(status).reason.starts_with("QUEUE_FULL_");
+}
+
 bool IsRejectedWarning(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && DetailsOf(status).reason == "WARNING_REJECTED";
 }

@@ -48,7 +48,11 @@ bool IsPassing(const absl::Status& status);
 // OUTBOX_FULL: a Complete did nothing, and its lease is still valid.
 bool IsOutboxFull(const absl::Status& status);
 
-// WARNING_REJECTED: the call would have got a warning, and did nothing.
+// QUEUE_FULL_JOBS or QUEUE_FULL_BYTES. It IsPassing, but Client::Call leaves the wait for room to
+// its caller.
+bool IsQueueFull(const absl::Status& status);
+
+// WARNING_REJECTED: a guard or a rejected warning has stopped the call, which did nothing.
 bool IsRejectedWarning(const absl::Status& status);
 
 }  // namespace holdfast

@@ -29,9 +29,11 @@ struct Verdict {
   std::optional<v1::WorkResult> result = std::nullopt;      // kDelete: see WithResult
   bool is_skip = false;                                     // kDelete: see Skipped
 
-  // The work is complete. After a timeout the job fails instead: the handler may have given up.
+  // The work is complete. A handler that was cancelled may have given up, so its job fails instead
+  // after a timeout, and runs again after a lost lease.
   [[nodiscard]] static Verdict Done() { return {}; }
-  // The job needs no more work. It is deleted, even after a timeout.
+  // The job needs no more work. It is deleted, even after a timeout. After a lost lease, it is
+  // deleted unless it has been handed out again.
   [[nodiscard]] static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
   // Counts a failure; the queue's retry policy applies.
   [[nodiscard]] static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }

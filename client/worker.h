@@ -77,7 +77,7 @@ class WorkItem {
 
   const v1::Job& job() const { return job_; }
   // The handler should stop: the lease has ended, or the job has timed out or was cancelled.
-  // Another worker may do the job again.
+  // Verdict::Done() then no longer deletes the job, and another worker may do it again.
   bool cancelled() const { return cancelled_.load() || timed_out() || cancel_requested(); }
   // The job was cancelled in a queue with CANCEL_MODE_WAIT. It keeps its lease and its group until
   // the handler returns, and then ends as cancelled, whatever the verdict.

@@ -481,6 +481,39 @@ TEST(Worker, LearnsOfACancelFromATouchAndRenewsUntilTheHandlerReturns) {
   EXPECT_EQ(verdict.release_jobs().mode(), v1::RELEASE_MODE_RETURN);
 }
 
+// The server accepts a late delete, so the worker must not send one for work that was given up.
+TEST(Worker, DeletesAJobWhoseLeaseWasLostOnlyIfItsHandlerSkipsIt) {
+  const auto settlement_of = [](const Verdict& ending) {
+    absl::Notification started;
+    v1::Settlement verdict;
+    ScriptedNode node([&](Stream* stream) {
+      v1::WorkRequest request;
+      stream->Read(&request);
+      const v1::WorkResponse push = Push(1);
+      stream->Write(push);
+      started.WaitForNotification();
+      v1::WorkResponse notice;
+      *notice.add_cancelled()->mutable_lease() = push.jobs(0).lease();
+      stream->Write(notice);
+      verdict = NextVerdict(stream);
+      stream->Write(Done(verdict));
+      return ReadToTheEnd(stream);
+    });
+    Client client({.endpoint = node.address()});
+    Worker worker(&client, {.queues = {"q"}, .jobs_max = 1}, [&](const WorkItem& item) {
+      started.Notify();
+      while (!item.cancelled()) std::this_thread::yield();
+      return ending;
+    });
+    EXPECT_TRUE(worker.Run().ok());
+    return verdict;
+  };
+  for (const Verdict& done : {Verdict::Done(), Verdict::Done().Then("next", "")}) {
+    EXPECT_EQ(settlement_of(done).release_jobs().mode(), v1::RELEASE_MODE_RETURN);
+  }
+  EXPECT_TRUE(settlement_of(Verdict::Skipped()).has_delete_jobs());
+}
+
 TEST(Worker, SendsTheEndOfABlockedHandlersLogAsValidText) {
   absl::Notification received;
   v1::TouchRequest touch;

@@ -160,6 +160,9 @@ bool Worker::Finish(const WorkItem& item, Verdict verdict) {
       client_->warnings()->Log(kWarnSnoozeAfterTimeout, item.job().queue(),
                                absl::StrCat("Job ", item.job().id(), " timed out."));
     }
+  } else if (item.cancelled() && verdict.kind == Verdict::Kind::kDelete && !verdict.is_skip) {
+    // The handler may have given up halfway, and the server would accept a late delete.
+    verdict = Verdict::Snooze();
   }
   WarnOfLostResult(item.job(), verdict, client_->warnings());
   if (verdict.kind == Verdict::Kind::kFail && !verdict.reason.has_value()) verdict.reason.emplace();

@@ -23,9 +23,14 @@ std::string SuspendedJobsNote(uint64_t jobs);
 // Asks on the terminal. `action` is printable. False: `context` has reported that nothing changed.
 bool AskToConfirm(CliContext* context, const std::string& action);
 
-// Ask only if jobs are at stake and the command was typed at a terminal. A script is never asked,
-// even if it inherited a terminal. False: `context` has reported why the command ends.
+// For an action with a harmful side effect. Asks if the command was typed at a terminal. Otherwise,
+// the answer is no. False: `context` has reported that nothing changed.
+bool ConfirmRisk(CliContext* context, const std::string& action);
+
+// Ask only if something is at stake and the command was typed at a terminal. A script is never
+// asked, even if it inherited a terminal. False: `context` has reported why the command ends.
 bool ConfirmPurge(CliContext* context, const v1::PurgeQueueRequest& request);
+// Also lists the queue's subscribers, schedules and unfinished batches.
 bool ConfirmQueueDeletion(CliContext* context, const std::string& queue);
 
 }  // namespace holdfast

@@ -64,6 +64,12 @@ void CliContext::AddFlags(CLI::App* app) {
       ->envname("HOLDFAST_SILENCE_WARNINGS")
       ->type_name("CODES")
       ->join();
+  app->add_option("--accept", accepted_guards_,
+                  "Codes of the guards to override, separated by commas. A guard's error "
+                  "names its code")
+      ->envname("HOLDFAST_ACCEPT")
+      ->type_name("CODES")
+      ->join();
   credentials_.AddTo(app);
   AddQueueForms(app, this);
 }
@@ -81,6 +87,7 @@ Client& CliContext::client() {
     options.follow_leaders = false;  // a short command would open a second connection for nothing
     options.warnings = *ParseWarningMode(warnings_);
     options.silence_warnings = silenced_warnings_;
+    options.accept = accepted_guards_;
     options.on_notice = [](const std::string& text) {
       std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
     };
@@ -105,9 +112,17 @@ void CliContext::NeverRejectWarnings() {
 
 std::unique_ptr<ClientWarnings> CliContext::TakeOverWarnings(const std::string& codes) {
   CHECK(client_ == nullptr);
-  auto own = std::make_unique<ClientWarnings>(*ParseWarningMode(warnings_), silenced_warnings_);
+  auto own =
+      std::make_unique<ClientWarnings>(ClientWarnings::Options{.mode = *ParseWarningMode(warnings_),
+                                                               .silenced = silenced_warnings_,
+                                                               .accepted = accepted_guards_});
   absl::StrAppend(&silenced_warnings_, ",", codes);
   return own;
+}
+
+void CliContext::Accept(const WarningKind& kind) {
+  accepted_guards_.append(",").append(kind.code);
+  client_ = nullptr;
 }
 
 bool CliContext::Warn(const WarningKind& kind, const std::string& queue,

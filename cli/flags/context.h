@@ -44,10 +44,13 @@ class CliContext {
   void NeverRejectWarnings();
   // For a command that needs no token, whose file may be lost. REQUIRES: no call of client() yet.
   void IgnoreTokenFile() { credentials_.IgnoreTokenFile(); }
-  // For a command that finds the warnings with `codes` itself: client() ignores them, and the
-  // result treats them as the user has asked. REQUIRES: no call of client() yet.
+  // For a command that finds the warnings with `codes` itself: client() silences and so accepts
+  // them, and the result treats them as the user has asked. REQUIRES: no call of client() yet.
   std::unique_ptr<ClientWarnings> TakeOverWarnings(const std::string& codes);
-  // Shows a warning about a call that is not sent yet. False, after Fail, if the user rejects it.
+  // Later calls accept this guard. It invalidates the result of client().
+  void Accept(const WarningKind& kind);
+  // Raises a warning or a guard about a call that is not sent yet. False, after Fail, if that
+  // rejects the call.
   bool Warn(const WarningKind& kind, const std::string& queue, const std::string& detail);
 
   // The process will end with it. The first one that is not 0 stays.
@@ -99,6 +102,7 @@ class CliContext {
   std::string timeout_ = "15s";
   std::string warnings_ = "warn";
   std::string silenced_warnings_;
+  std::string accepted_guards_;
   CredentialFlags credentials_;
   bool credentials_unusable_ = false;
   bool has_explained_ = false;

@@ -1,5 +1,5 @@
-// The two ways to write that there is no limit. Many people expect 0 to stop everything, so it can
-// get the warning zero_is_unlimited.
+// The two ways to write that there is no limit. Many people expect 0 to stop everything, so it
+// meets the guard zero_is_unlimited.
 //
 // Thread-safety: functions without state.
 

@@ -136,7 +136,8 @@ void BatchFlags::AddTo(CLI::App* command) {
   command->add_flag("--close", close, "Close the batch if all jobs were accepted")->needs(batch);
   command
       ->add_flag("--strict", strict,
-                 "The batch waits for retried jobs and for the originals of duplicates")
+                 "A cancel also deletes the batch's buried jobs, and the originals of its "
+                 "duplicates. Below feature level 10, only such a batch waits for these jobs")
       ->needs(batch);
   AddFollowUpOption(command, "--on-success", &on_success,
                     "A job to enqueue when the batch ends, if all its jobs were done")

@@ -48,6 +48,8 @@ v1::JobSpec SpecOf(const BinlogJob& job, const std::string& body, absl::Time now
     *shortened = *shortened || delay > kDelayMax;
   }
   spec.set_dedup_key(DedupKeyOf(job, body));
+  // A job that was deleted after its import must not come back with the next one.
+  spec.set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   *spec.mutable_dedup_window() = ToProto(BinlogSource::kDedupWindow);
   return spec;
 }

@@ -364,7 +364,9 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   command->get_option("--run-at")->excludes("--delay");
   CLI::Option* const key = command->get_option("--dedup-key");
   AddEnqueueAttributeFlags(command, arguments.get());
-  command->add_option("--count", arguments->count, "Number of copies")
+  command
+      ->add_option("--count", arguments->count,
+                   "Number of copies. Each call adds up to 1,000, all or none")
       ->check(CLI::Range(uint64_t{1}, kCountMax));
   CLI::Option* const lines = command->add_option(
       "--lines", arguments->lines,
@@ -379,7 +381,8 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->needs(lines)
       ->excludes(raw, key);
   command->add_option("--request-id", arguments->request_id,
-                      "Repeating the command with the same id within 5 minutes adds nothing");
+                      "Repeating the command with the same id within 5 minutes adds nothing. Other "
+                      "jobs under that id are rejected");
   command
       ->add_option("--request-sequence", arguments->request_sequence,
                    "For 30 days, only a higher number adds a job under this --request-id")

@@ -48,9 +48,9 @@ std::vector<CLI::Option*> AddReasonOptions(CLI::App* command, FailureReason* rea
           command->add_option("--worker", reason->worker, "The worker's name; default HOST:PID")};
 }
 
-void AddAllowLate(CLI::App* command, SettleArguments* arguments) {
-  command->add_flag("--allow-late", arguments->allow_late,
-                    "Accept a lease that has ended, unless the job was handed out again");
+CLI::Option* AddAllowLate(CLI::App* command, SettleArguments* arguments) {
+  return command->add_flag("--allow-late", arguments->allow_late,
+                           "Accept a lease that has ended, unless the job was handed out again");
 }
 
 // CLI11 would take "" for a missing value.
@@ -153,7 +153,8 @@ void Release(CliContext* context, const SettleArguments& arguments) {
     if (!known.ok()) return context->Fail(known);
     *request.mutable_hold_group() = ToProto(*arguments.hold_group);
   }
-  request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
+  // Without a mode, the server backs off a job that keeps coming back.
+  if (arguments.fail) request.set_mode(v1::RELEASE_MODE_FAIL);
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
   if (response.has_value()) PrintSettled(context, arguments, *response, "released");
@@ -274,7 +275,8 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   auto done = std::make_shared<SettleArguments>();
   CLI::App* command =
       Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete, done);
-  AddAllowLate(command, done.get());
+  AddAllowLate(command, done.get())
+      ->description("Also accept a lease that was released, unless the job was handed out again");
   done->result.AddTo(command);
   command->add_option("--worker", done->reason.worker, "The worker's name, for the jobs' records");
 
@@ -285,7 +287,8 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   AddAllowLate(command, release.get());
   command->add_option("--priority", release->priority, "A new priority");
   AddDuration(command, "--delay", &release->delay,
-              "How long the jobs wait before they are ready again");
+              "How long the jobs wait before they are ready again. Default: 0, but the queue's "
+              "backoff with --fail, or from a job's third release");
   AddDuration(command, "--hold-queue", &release->hold,
               "Hand out no jobs of their queue for this long, at most 1h");
   AddDuration(command, "--hold-group", &release->hold_group,

@@ -184,11 +184,12 @@ bool ShowsFinishedJobs(const v1::Queue& queue) {
   return queue.counts().finished() > 0 || FromProto(queue.keep_finished()) > absl::ZeroDuration();
 }
 
-// The server always sends an enum, so its first value counts as absent.
+// The server sends most enums always, so their default counts as absent.
 template <class Row>
 bool HasOption(const v1::Queue& queue, const Row& option) {
   if constexpr (std::is_enum_v<typename Row::Value>) {
-    return v1::Queue::GetReflection()->GetEnumValue(queue, QueueField(option.name)) > 1;
+    const int number = v1::Queue::GetReflection()->GetEnumValue(queue, QueueField(option.name));
+    return number != 0 && number != static_cast<int>(option.Default()) + 1;
   } else if constexpr (std::is_same_v<typename Row::Value, QueueLabels>) {
     return !queue.labels().empty();
   } else {
@@ -247,7 +248,7 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
     for (const auto& [key, value] : SortedQueueLabels(queue)) {
       absl::StrAppend(out, "label ", Printable(key), ": ", Printable(value), "\n");
     }
-  } else if (HasOption(queue, option) || option.Default() != Value()) {
+  } else if (HasOption(queue, option) || (!std::is_enum_v<Value> && option.Default() != Value())) {
     const json value = OptionJson(queue, option);
     AppendLine(out, name, value.is_string() ? value.get<std::string>() : value.dump());
   }

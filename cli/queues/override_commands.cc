@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -31,7 +32,7 @@ namespace {
 struct OverrideArguments {
   v1::UpdateGroupRequest request;  // has the names, and the limits that were given
   std::optional<uint32_t> burst;
-  std::string zero_flag;  // a flag that was given as 0
+  std::map<std::string, std::string> zero_flags;  // by path: the flags that were given as 0
   bool all_queues = false;
 };
 
@@ -75,16 +76,15 @@ std::optional<v1::JobGroup> SendGroupUpdate(CliContext* context,
   return group;
 }
 
-// Empty if the group has no rate of its own.
-absl::StatusOr<v1::RateLimit> FetchRateOverride(const v1::UpdateGroupRequest& update,
-                                                Client* client) {
+absl::StatusOr<v1::GroupOverrides> FetchOverrides(const v1::UpdateGroupRequest& update,
+                                                  Client* client) {
   v1::ListGroupsRequest request;
   request.set_queue(update.queue());
   request.set_name(update.group());
   const auto page = client->Call(&v1::Holdfast::Stub::ListGroups, request);
   if (!page.ok() && !absl::IsNotFound(page.status())) return page.status();
-  if (!page.ok() || page->groups().empty()) return v1::RateLimit();
-  return page->groups(0).overrides().max_rate();
+  if (!page.ok() || page->groups().empty()) return v1::GroupOverrides();
+  return page->groups(0).overrides();
 }
 
 // A rate is set as a whole, so the part that was not given comes from the group. False after a
@@ -96,13 +96,13 @@ bool CompleteRateOverride(CliContext* context, std::optional<uint32_t> burst,
   v1::RateLimit rate = request->overrides().max_rate();
   if (rate.jobs() == 0 && !burst.has_value()) return true;
   if (!has_rate || !burst.has_value()) {
-    const absl::StatusOr<v1::RateLimit> current = FetchRateOverride(*request, &context->client());
+    const absl::StatusOr<v1::GroupOverrides> current = FetchOverrides(*request, &context->client());
     if (!current.ok()) {
       context->Fail(current.status());
       return false;
     }
-    if (!has_rate) rate = *current;
-    rate.set_burst(current->burst());
+    if (!has_rate) rate = current->max_rate();
+    rate.set_burst(current->max_rate().burst());
   }
   if (rate.jobs() == 0) {
     context->Misuse(absl::InvalidArgumentError("--burst needs a rate, such as --max-rate 100/s"));
@@ -111,6 +111,27 @@ bool CompleteRateOverride(CliContext* context, std::optional<uint32_t> burst,
   if (burst.has_value()) rate.set_burst(*burst);
   *request->mutable_overrides()->mutable_max_rate() = rate;
   if (!has_rate) request->mutable_update_mask()->add_paths("max_rate");
+  return true;
+}
+
+bool IsOverriddenAsUnlimited(const v1::GroupOverrides& overrides, const std::string& path) {
+  if (path == "max_rate") return overrides.has_max_rate() && overrides.max_rate().jobs() == 0;
+  if (path == "max_jobs") return overrides.has_max_jobs() && overrides.max_jobs() == 0;
+  return overrides.has_max_reserved() && overrides.max_reserved() == 0;
+}
+
+// False after a complaint. A 0 that the group already has passes.
+bool CheckZeroLimits(CliContext* context, const OverrideArguments& arguments) {
+  if (arguments.zero_flags.empty()) return true;
+  const v1::UpdateGroupRequest& request = arguments.request;
+  const v1::GroupOverrides current =
+      FetchOverrides(request, &context->client()).value_or(v1::GroupOverrides());
+  for (const auto& [path, flag] : arguments.zero_flags) {
+    if (IsOverriddenAsUnlimited(current, path)) continue;
+    return context->Warn(
+        kWarnZeroIsUnlimited, request.queue(),
+        absl::StrCat(flag, " 0 removes the limit of group ", ShellWord(request.group()), "."));
+  }
   return true;
 }
 
@@ -125,12 +146,7 @@ void RunGroupSet(CliContext* context, OverrideArguments arguments) {
     const absl::Status known = CheckNodeKnowsGroupCaps(&context->client());
     if (!known.ok()) return context->Fail(known);
   }
-  if (!arguments.zero_flag.empty()) {
-    const std::string detail = absl::StrCat(arguments.zero_flag, " 0 removes the limit of group ",
-                                            ShellWord(arguments.request.group()), ".");
-    if (!context->Warn(kWarnZeroIsUnlimited, arguments.request.queue(), detail)) return;
-  }
-  SendGroupUpdate(context, arguments.request);
+  if (CheckZeroLimits(context, arguments)) SendGroupUpdate(context, arguments.request);
 }
 
 void RunGroupReset(CliContext* context, OverrideArguments arguments) {
@@ -169,7 +185,7 @@ CLI::Option* AddOverrideFlag(CLI::App* command, const char* flag, const char* pa
   const auto store = [flag, path, parse, arguments](const std::string& text) {
     parse(text, arguments->request.mutable_overrides()).IgnoreError();
     arguments->request.mutable_update_mask()->add_paths(path);
-    if (IsZeroLimit(text)) arguments->zero_flag = flag;
+    if (IsZeroLimit(text)) arguments->zero_flags[path] = flag;
   };
   return command->add_option_function<std::string>(flag, store)
       ->check([parse](const std::string& text) {

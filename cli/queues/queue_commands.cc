@@ -38,13 +38,14 @@ constexpr absl::Duration kBackoffMax = absl::Hours(1);
 
 struct QueueArguments {
   std::string queue;
-  std::string from = "any";
+  std::string from = "buried";
   uint32_t max = 1000;
   bool include_sleeping = false;
   std::vector<std::string> states;
   std::optional<absl::Duration> duration;
   std::string reason;
   bool stale = false;
+  bool only_holds = false;
   bool forget_dedup_keys = false;
   bool yes = false;
 };
@@ -93,7 +94,19 @@ void PrintNumber(CliContext* context, const char* name, uint64_t number, const c
               text);
 }
 
+void PrintKicked(CliContext* context, const v1::KickResponse& response) {
+  if (!context->json()) return PrintNumber(context, "kicked", response.kicked_jobs(), "kicked");
+  nlohmann::json json = {{"kicked", response.kicked_jobs()}};
+  if (response.skipped_sleeping() > 0) json["skipped_sleeping"] = response.skipped_sleeping();
+  if (response.skipped_doubles() > 0) json["skipped_doubles"] = response.skipped_doubles();
+  context->PrintJson(json);
+}
+
 void Kick(CliContext* context, const QueueArguments& arguments) {
+  if (arguments.include_sleeping && arguments.from == "buried") {
+    return context->Misuse(absl::InvalidArgumentError(
+        "--include-sleeping needs --from delayed, which kicks the queue's other delayed jobs too"));
+  }
   v1::KickRequest request;
   request.set_queue(arguments.queue);
   request.set_max_jobs(arguments.max);
@@ -103,13 +116,17 @@ void Kick(CliContext* context, const QueueArguments& arguments) {
                                                  : v1::KICK_FROM_BURIED_ELSE_DELAYED);
   const auto response = context->Call(&v1::Holdfast::Stub::Kick, request);
   if (!response.has_value()) return;
-  const uint32_t skipped = response->skipped_sleeping();
-  if (skipped > 0 && context->json()) {
-    return context->PrintJson({{"kicked", response->kicked_jobs()}, {"skipped_sleeping", skipped}});
-  }
-  PrintNumber(context, "kicked", response->kicked_jobs(), "kicked");
-  if (skipped == 0) return;
+  PrintKicked(context, *response);
   std::fflush(stdout);
+  if (const uint32_t doubles = response->skipped_doubles(); doubles > 0) {
+    const std::string code(kWarnKickDoublesJob.code);
+    context->Fail(absl::FailedPreconditionError(
+        absl::StrCat(doubles, doubles == 1 ? " job stays" : " jobs stay", " buried. ",
+                     kWarnKickDoublesJob.Message(""), " To go ahead anyway, use --accept ", code,
+                     ". [", code, "]")));
+  }
+  const uint32_t skipped = response->skipped_sleeping();
+  if (skipped == 0 || context->json()) return;
   std::fprintf(stderr, "holdfast: skipped %u sleeping %s. %s\n", skipped,
                skipped == 1 ? "workflow" : "workflows",
                arguments.include_sleeping
@@ -156,8 +173,15 @@ void Pause(CliContext* context, const QueueArguments& arguments) {
 void Resume(CliContext* context, const QueueArguments& arguments) {
   v1::ResumeQueueRequest request;
   request.set_queue(arguments.queue);
+  request.set_only_holds(arguments.only_holds);
+  if (arguments.only_holds) {
+    const absl::Status known = CheckNodeKnowsField("holdfast.v1.ResumeQueueRequest.only_holds",
+                                                   "--only-holds", &context->client());
+    if (!known.ok()) return context->Fail(known);
+  }
   const auto response = context->Call(&v1::Holdfast::Stub::ResumeQueue, request);
   if (!response.has_value()) return;
+  if (arguments.only_holds) return PrintDone(context, arguments.queue, "has no holds");
   PrintDone(context, arguments.queue, "resumed");
   const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(arguments.queue);
   const uint64_t paused = queue.ok() ? queue->counts().paused_groups() : 0;
@@ -259,9 +283,11 @@ void Apply(const RetryChanges& changes, v1::RetryPolicy* retry) {
   }
 }
 
-// False after a complaint.
-bool CheckZeroAttempts(CliContext* context, const RetryChanges& changes, const std::string& queue) {
+// False after a complaint. `current`: nullptr if the policy is unknown.
+bool CheckZeroAttempts(CliContext* context, const RetryChanges& changes,
+                       const v1::RetryPolicy* current, const std::string& queue) {
   if (changes.max_attempts != 0U || changes.says_unlimited) return true;
+  if (current != nullptr && current->max_attempts() == 0) return true;
   return context->Warn(kWarnZeroIsUnlimited, queue, "--max-attempts 0 retries a job forever.");
 }
 
@@ -269,7 +295,6 @@ bool CheckZeroAttempts(CliContext* context, const RetryChanges& changes, const s
 // False after a complaint.
 bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
                     v1::UpdateQueueRequest* request) {
-  if (!CheckZeroAttempts(context, changes.retry, changes.queue)) return false;
   v1::GetQueueRequest get;
   get.set_name(changes.queue);
   const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
@@ -278,14 +303,21 @@ bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
     return false;
   }
   v1::RetryPolicy* retry = request->mutable_queue()->mutable_retry_policy();
-  if (queue.ok()) {
+  bool is_known = queue.ok();
+  if (is_known) {
     *retry = queue->retry_policy();
   } else {
     // Servers of earlier versions have no defaults.
     const auto defaults = context->client().Call(&v1::Holdfast::Stub::GetQueueDefaults,
                                                  v1::GetQueueDefaultsRequest());
-    if (defaults.ok()) *retry = defaults->retry_policy();
+    is_known = defaults.ok();
+    if (is_known) *retry = defaults->retry_policy();
   }
+  if (!CheckZeroAttempts(context, changes.retry, is_known ? retry : nullptr, changes.queue)) {
+    return false;
+  }
+  // A response may leave out a backoff of 0, but in a request only an explicit 0 means at once.
+  if (is_known) retry->mutable_backoff_min();
   Apply(changes.retry, retry);
   request->mutable_update_mask()->add_paths("retry_policy");
   return true;
@@ -349,8 +381,8 @@ absl::Status AddGroupOrder(const v1::Queue& current, v1::UpdateQueueRequest* req
   }
   if (queue->group_runs()) {
     return absl::InvalidArgumentError(
-        "--group-ordered runs one job of a group at a time, which contradicts --group-runs. For "
-        "runs in order, use --group-failure wait");
+        "--group-ordered runs one job of a group at a time, which contradicts --group-runs. "
+        "Runs keep the order by themselves, so leave out --group-ordered");
   }
   return absl::OkStatus();
 }
@@ -365,9 +397,10 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
       context->Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
   if (!defaults.has_value()) return;
   if (!changes.any()) return PrintDefaults(context, *defaults);
-  if (!CheckZeroAttempts(context, changes, "")) return;
+  if (!CheckZeroAttempts(context, changes, &defaults->retry_policy(), "")) return;
   v1::UpdateQueueDefaultsRequest request;
   *request.mutable_retry_policy() = defaults->retry_policy();
+  request.mutable_retry_policy()->mutable_backoff_min();  // keeps a backoff of 0
   Apply(changes, request.mutable_retry_policy());
   defaults = context->Call(&v1::Holdfast::Stub::UpdateQueueDefaults, request);
   if (defaults.has_value()) PrintDefaults(context, *defaults);
@@ -470,7 +503,8 @@ void AddRetryOptions(CLI::App* command, RetryChanges* changes) {
         changes->says_unlimited = true;
         return "0";
       });
-  AddDuration(command, "--backoff-min", &changes->backoff_min, "Wait after the first failure");
+  AddDuration(command, "--backoff-min", &changes->backoff_min,
+              "Wait after the first failure; 0: retry at once");
   AddDuration(command, "--backoff-max", &changes->backoff_max,
               "Longest wait; default: 1h if --backoff-min is set");
   command->add_option("--backoff-multiplier", changes->multiplier,
@@ -611,7 +645,8 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
       "Keep each group in order; short for --group-max-reserved 1 --group-failure wait");
   command
       ->add_flag("--retroactive-ttl", changes->retroactive_ttl,
-                 "Apply --ttl to the waiting jobs too, counted from their enqueue")
+                 "Apply a shorter --ttl to the waiting jobs too, counted from their enqueue. A "
+                 "longer one extends them anyway")
       ->needs("--ttl");
   AddExpectedRevision(command, &changes->expected_revision);
   auto push = std::make_shared<PushFlags>();
@@ -648,10 +683,10 @@ void AddQueueDemand(CLI::App* queue, CliContext* context) {
 void AddQueueCommands(CLI::App* app, CliContext* context) {
   auto kick = std::make_shared<QueueArguments>();
   CLI::App* command =
-      AddOnQueue(app, context, "kick", "Makes buried or delayed jobs ready", Kick, kick);
+      AddOnQueue(app, context, "kick", "Makes a queue's buried jobs ready", Kick, kick);
   command->add_option("--max", kick->max, "Maximum number of jobs to kick")->capture_default_str();
   command->add_flag("--include-sleeping", kick->include_sleeping,
-                    "Also end the sleeps of workflows");
+                    "With --from delayed: also end the sleeps of workflows");
   command
       ->add_option("--from", kick->from,
                    "Which jobs: buried, delayed, or any (the buried ones, or the delayed ones if "
@@ -664,9 +699,11 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   AddDuration(command, "--for", &pause->duration, "How long; default: until you resume the queue");
   command->add_option("--reason", pause->reason, "Why; shown wherever the queue appears");
 
-  AddOnQueue(app, context, "resume",
-             "Ends a pause, and the holds of a queue, its groups and subscribers", Resume,
-             std::make_shared<QueueArguments>());
+  auto resume = std::make_shared<QueueArguments>();
+  command = AddOnQueue(app, context, "resume",
+                       "Ends a pause, and the holds of a queue, its groups and subscribers", Resume,
+                       resume);
+  command->add_flag("--only-holds", resume->only_holds, "End the holds, and leave a pause");
 
   auto purge = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "purge", "Deletes all jobs of a queue", Purge, purge);

@@ -119,7 +119,8 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
   return environment;
 }
 
-// Knows which queues have no backoff of their own.
+// Knows which queues follow a default retry policy without a backoff, as old clusters have it. In
+// a queue's own policy, a backoff of 0 means at once.
 // Bounds: one entry for each of the worker's queues. Thread-safety: thread-safe.
 class RecentBackoffs {
  public:
@@ -129,8 +130,8 @@ class RecentBackoffs {
     const absl::MutexLock lock(&mutex_);
     Answer& answer = answers_[name];
     if (IsPassing(queue.status()) || absl::IsDeadlineExceeded(queue.status())) return answer.lacks;
-    answer.lacks =
-        queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration();
+    answer.lacks = queue.ok() && queue->retry_policy_is_default() &&
+                   FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration();
     answer.expires = MonotonicTime::Now() + absl::Seconds(10);
     return answer.lacks;
   }
@@ -159,7 +160,7 @@ absl::Duration WorkerBackoff(const v1::Job& job) {
   return std::min(absl::Seconds(1) * (1 << std::min(job.failures(), 9u)), absl::Minutes(5));
 }
 
-// A queue with a backoff of its own decides when a failed job is tried again.
+// Leaves the delay to the queue, unless it lacks a backoff.
 Verdict FailedWithBackoff(const v1::Job& job, RecentBackoffs* backoffs, CliContext* context) {
   Verdict verdict = Verdict::Failed();
   if (backoffs->LacksNow(job.queue(), context)) verdict.delay = WorkerBackoff(job);
@@ -192,7 +193,8 @@ Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBa
                           CliContext* context) {
   absl::StatusOr<std::vector<v1::FollowUp>> follow_ups = file.Read();
   if (follow_ups.ok()) {
-    Verdict verdict = Verdict::Done();
+    // The command ran to its end, so a lease that has expired since must not undo that.
+    Verdict verdict = Verdict::Skipped();
     verdict.follow_ups = *std::move(follow_ups);
     // The job fails after all if the server refuses them.
     if (!verdict.follow_ups.empty() && backoffs->Lacks(job.queue(), context))

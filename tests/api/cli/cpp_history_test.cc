@@ -150,6 +150,39 @@ TEST(CppHistory, ResultIsSentOnlyIfARecordMayBeKept) {
   EXPECT_EQ(ToJobSettlement(verdict, job).delete_jobs().results_size(), 1);
 }
 
+TEST(CppHistory, CallAddsAllJobsOrNoneWhileEnqueueManyHasResultsPerJob) {
+  Client client({.endpoint = std::getenv("NODES")});
+  v1::UpdateQueueRequest limit;
+  limit.mutable_queue()->set_name("narrow");
+  limit.mutable_queue()->set_max_jobs(2);
+  limit.mutable_update_mask()->add_paths("max_jobs");
+  ASSERT_TRUE(client.Call(&v1::Holdfast::Stub::UpdateQueue, limit).ok());
+  ASSERT_TRUE(client.Enqueue("narrow", "first").ok());
+  v1::EnqueueRequest request;
+  request.set_queue("narrow");
+  request.add_jobs();
+  request.add_jobs();
+  EXPECT_TRUE(IsQueueFull(client.Call(&v1::Holdfast::Stub::Enqueue, request).status()));
+  request.add_jobs();
+  EXPECT_TRUE(absl::IsInvalidArgument(client.Call(&v1::Holdfast::Stub::Enqueue, request).status()));
+  EXPECT_EQ(client.GetQueue("narrow").value().counts().ready(), 1u);
+  const auto ids = client.EnqueueMany("narrow", {"a", "b", "c"});
+  EXPECT_TRUE(ids.at(0).ok());
+  EXPECT_TRUE(IsQueueFull(ids.at(1).status()) && IsQueueFull(ids.at(2).status()));
+}
+
+TEST(CppHistory, GuardRejectsOnlyItsOwnJobUnlessItIsAccepted) {
+  Client client({.endpoint = std::getenv("NODES")});
+  const EnqueueOptions late = {.delay = absl::Hours(2), .ttl = absl::Hours(1)};
+  const auto jobs = client.EnqueueItems("guarded", {{"late", late}, {"plain", {}}});
+  EXPECT_EQ(DetailsOf(jobs.at(0).status()).warning, "delay_beyond_ttl");
+  EXPECT_TRUE(jobs.at(1).ok());
+  Client accepting({.endpoint = std::getenv("NODES"), .accept = "delay_beyond_ttl"});
+  // A steady producer moves from calls to a stream.
+  for (int i = 0; i < 30; ++i) EXPECT_TRUE(accepting.Enqueue("guarded", "late", late).ok());
+  EXPECT_EQ(client.GetQueue("guarded").value().counts().total_enqueued(), 31u);
+}
+
 TEST(CppHistory, TypedAttributesReachTheServer) {
   Client client({.endpoint = std::getenv("NODES")});
   EnqueueOptions options;
