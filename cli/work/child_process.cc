@@ -162,15 +162,24 @@ bool ChildStillRuns(pid_t pid) {
 }  // namespace
 
 absl::StatusOr<pid_t> SpawnIdleChild(int socket) {
+  constexpr char kScript[] = R"(groups=' '
+while read -r sign id; do
+  case $sign in
+    +) groups="$groups$id " ;;
+    -) groups="${groups%% $id *} ${groups#* $id }" ;;
+  esac
+done
+for id in $groups; do kill -s KILL -- "-$id" 2>/dev/null; done)";
   // A copy of this program would also get the signal of `pkill holdfast`, which commands do not.
-  return Spawn({"/bin/sh", "-c", "read idle"}, {}, {socket, socket, socket});
+  return Spawn({"/bin/sh", "-c", kScript}, {}, {socket, socket, socket});
 }
 
 absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors, ChildOutput output,
-    Background background, const std::function<void(std::string_view)>& on_errors) {
+    Background background, const std::function<void(std::string_view)>& on_errors,
+    const std::function<void(pid_t)>& on_start) {
   OutputPipe output_pipe;
   OutputPipe error_pipe;
   int input_ends[2];
@@ -188,6 +197,7 @@ absl::StatusOr<ChildResult> RunChild(
     close(input_fd);
     return pid.status();
   }
+  if (on_start) on_start(*pid);
   fcntl(input_fd, F_SETFL, O_NONBLOCK);
   // A look every so often stands in for the descriptor where there is none.
   const int ended_fd = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));

@@ -52,7 +52,7 @@ inline constexpr size_t kChildErrorBytesMax = 8000;
 // ignored, as by nohup, stay ignored. Asks `should_end` some ten times a second; when it says yes
 // the group gets SIGTERM, and what is left of it gets SIGKILL five seconds later.
 // With ChildErrors::kCopy, it passes the current ChildResult::errors to `on_errors` just as often,
-// changed or not. `on_errors` may be empty.
+// changed or not. `on_start` gets the id of the process group. Both may be empty.
 //
 // A command that does not read its input is fine. REQUIRES: SIGPIPE is ignored and SIGCHLD is not.
 // Errors: NOT_FOUND if there is no such command or it is not executable; RESOURCE_EXHAUSTED if
@@ -62,10 +62,12 @@ absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors = ChildErrors::kInherit,
     ChildOutput output = ChildOutput::kInherit, Background background = Background::kLeave,
-    const std::function<void(std::string_view)>& on_errors = nullptr);
+    const std::function<void(std::string_view)>& on_errors = nullptr,
+    const std::function<void(pid_t)>& on_start = nullptr);
 
-// Starts a shell that does nothing until its peer closes `socket`. Its process group and signals
-// are set up like a command's. The caller must reap it. Errors: as RunChild.
+// Starts a shell that reads the lines "+ GROUP" and "- GROUP" from `socket`. When its peer closes
+// that, it kills the process groups that were added and not removed, and exits. Its own group and
+// signals are set up like a command's. The caller must reap it. Errors: as RunChild.
 absl::StatusOr<pid_t> SpawnIdleChild(int socket);
 
 }  // namespace holdfast

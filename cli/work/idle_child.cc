@@ -8,7 +8,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <string>
 
+#include "absl/strings/str_format.h"
 #include "base/monotonic_time.h"
 #include "cli/work/child_process.h"
 #include "cli/work/process_group.h"
@@ -28,6 +30,14 @@ IdleChild::~IdleChild() {
   if (pid_ == 0) return;
   kill(pid_, SIGKILL);
   while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
+  }
+}
+
+void IdleChild::Send(char sign, pid_t group) const {
+  if (pid_ == 0) return;
+  // One short message is never split, so the lines of several threads do not mix.
+  const std::string line = absl::StrFormat("%c %d\n", sign, group);
+  while (send(socket_, line.data(), line.size(), MSG_NOSIGNAL) < 0 && errno == EINTR) {
   }
 }
 

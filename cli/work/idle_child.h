@@ -1,5 +1,8 @@
-// A child that does nothing, and so shows whether a supervisor has signalled all processes of the
+// A child that only waits, and so shows whether a supervisor has signalled all processes of the
 // service, as systemd does by default. A command's exit code cannot show that.
+//
+// If this process is killed, the child kills its commands. They would otherwise still run when
+// their jobs are handed out again.
 //
 // Invariant: the child waits on a socket that only this process holds, so it ends with this
 // process, even after SIGKILL. If it cannot be started, it never counts as signalled.
@@ -31,7 +34,13 @@ class IdleChild {
   // Whether the child has ended, or does within `wait`.
   bool AwaitEnd(absl::Duration wait) const;
 
+  // From Watch to Forget, the process group is killed if this process ends.
+  void Watch(pid_t group) const { Send('+', group); }
+  void Forget(pid_t group) const { Send('-', group); }
+
  private:
+  void Send(char sign, pid_t group) const;
+
   int socket_ = -1;
   pid_t pid_ = 0;  // 0: none
 };

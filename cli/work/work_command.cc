@@ -242,13 +242,16 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, const IdleC
   const FollowUpFile follow_ups;
   if (follow_ups.path().empty()) WarnOfNoFollowUpFile();
   const MonotonicTime begin = MonotonicTime::Now();
+  pid_t group = 0;
   const absl::StatusOr<ChildResult> result = RunChild(
       context->command(), job.body(), EnvironmentOf(job, follow_ups, context->endpoint()),
       [&item] { return item.cancelled() || hurry.load(); },
       arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit,
       WantsResult(job) ? ChildOutput::kCopy : ChildOutput::kInherit,
       arguments.wait_for_children ? Background::kAwait : Background::kLeave,
-      [&item](std::string_view errors) { item.SetLog(errors); });
+      [&item](std::string_view errors) { item.SetLog(errors); },
+      [&](pid_t started) { idle.Watch(group = started); });
+  if (group != 0) idle.Forget(group);
   if (!result.ok()) {
     std::fprintf(stderr, "holdfast work: %s\n",
                  Printable(std::string(result.status().message())).c_str());

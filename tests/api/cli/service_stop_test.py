@@ -48,6 +48,10 @@ class ServiceStopTest(unittest.TestCase):
         self.expect_counts("0 done, 0 failed, 1 returned")
         self.assertEqual(self.node.ask("jobs", "show", self.job)["state"], "ready")
 
+    def test_command_does_not_outlive_a_killed_worker(self) -> None:
+        self.assertTrue(end_process(self.command, self.worker.pid, signal.SIGKILL))
+        self.assertEqual(self.node.ask("jobs", "show", self.job)["state"], "reserved")
+
     def test_command_that_dies_in_the_stop_costs_no_attempt(self) -> None:
         self.worker.signal(signal.SIGTERM)
         self.await_log("waiting for the running commands")
