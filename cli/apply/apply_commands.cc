@@ -145,7 +145,7 @@ void RunApplyPlan(CliContext* context, const ApplyPlan& plan, const ApplyArgumen
   }
 }
 
-// False after a complaint for each warning that the user rejects.
+// False after a complaint for each guard or warning that rejects the plan.
 bool ShowApplyWarnings(CliContext* context, const ApplyPlan& plan, ClientWarnings* warnings) {
   std::set<std::pair<const WarningKind*, std::string>> seen;
   for (const ApplyWarning& each : plan.warnings) {
@@ -153,13 +153,29 @@ bool ShowApplyWarnings(CliContext* context, const ApplyPlan& plan, ClientWarning
     const absl::Status status = warnings->LogOrReject(*each.kind, each.queue, each.detail);
     if (!status.ok()) context->Fail(status);
   }
-  // Only the node knows where it may push. The step itself reports any other error.
+  // Only the node knows where it may push, and which queues have had workers. The step itself
+  // reports any other error.
   for (const ApplyStep& step : plan.steps) {
-    if (!warnings->rejects() || step.rehearse == nullptr) continue;
+    if (step.rehearse == nullptr) continue;
     const absl::Status status = step.rehearse(&context->client());
-    if (IsRejectedWarning(status)) context->Fail(AtFilePlace(step.place, status));
+    const bool is_unchecked =
+        absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
+    if (IsRejectedWarning(status) || is_unchecked) context->Fail(AtFilePlace(step.place, status));
   }
   return context->exit_code() == kExitOk;
+}
+
+// The cluster already matches the file, so a failure costs only a guard in a later apply.
+void StoreAppliedSettings(const ApplyPlan& plan, Client* client) {
+  for (const auto& [queue, settings] : plan.applied) {
+    const absl::Status status = settings.Store(queue, client);
+    if (status.ok()) continue;
+    const std::string note =
+        absl::StrCat("could not record which settings of queue ", queue,
+                     " come from the file: ", status.message(), ". Apply it again to do that");
+    std::fprintf(stderr, "holdfast: %s\n", Printable(note).c_str());
+    if (!absl::IsPermissionDenied(status)) return;
+  }
 }
 
 void RunApplyCommand(CliContext* context, const ApplyArguments& arguments) {
@@ -179,6 +195,7 @@ void RunApplyCommand(CliContext* context, const ApplyArguments& arguments) {
     if (!kept.ok()) return context->Fail(kept);
   }
   RunApplyPlan(context, *plan, arguments);
+  if (!arguments.dry_run && context->exit_code() == kExitOk) StoreAppliedSettings(*plan, client);
 }
 
 absl::Status FillExportJson(const YamlNode& node, nlohmann::json* json) {

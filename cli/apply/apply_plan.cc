@@ -12,6 +12,7 @@
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/apply_review.h"
 #include "cli/apply/group_section.h"
+#include "cli/apply/omitted_keys.h"
 #include "cli/apply/push_section.h"
 #include "cli/apply/queue_section.h"
 #include "cli/apply/schedule_section.h"
@@ -66,7 +67,7 @@ class ApplyPlanner {
     RETURN_IF_ERROR(CheckPruning("overrides of groups", groups_));
     RETURN_IF_ERROR(CheckRetroactiveTtl());
     for (const auto& [queue, names] : undeclared_) review_.AddKeptSchedules(queue, names);
-    plan_.warnings = review_.Finish();
+    ASSIGN_OR_RETURN(plan_.warnings, review_.Finish());
     const auto rank = [this](const ApplyStep& step) {
       const bool makes_room = step.kind == Kind::kGroup && crowded_.contains(step.queue);
       return std::pair(step.action == Action::kDelete && !makes_room, step.kind);
@@ -122,11 +123,10 @@ class ApplyPlanner {
     const absl::StatusOr<v1::Queue> found = client_->GetQueue(section.key);
     if (!absl::IsNotFound(found.status()))
       RETURN_IF_ERROR(AtFilePlace(section.Place(), found.status()));
-    const v1::Queue stored = found.value_or(v1::Queue());
+    const v1::Queue stored = ComparableQueue(found.value_or(v1::Queue()), level());
+    applied_ = AppliedSettings(found.value_or(v1::Queue()));
+    declared_ = AppliedSettings();
     RETURN_IF_ERROR(PlanOptions(section, stored));
-    const YamlNode none;
-    const YamlNode* const groups = section.Find("groups");
-    RETURN_IF_ERROR(PlanGroups(groups == nullptr ? none : *groups, section.key, stored));
     if (const YamlNode* const schedules = section.Find("schedules")) {
       RETURN_IF_ERROR(schedules->Expect(YamlNode::Kind::kMap));
       for (const YamlNode& each : schedules->children)
@@ -134,7 +134,26 @@ class ApplyPlanner {
     }
     RETURN_IF_ERROR(PruneSchedules(section.key));
     const YamlNode* const pushing = section.Find("push");
-    return pushing == nullptr ? PrunePush(stored) : PlanPush(*pushing, section.key, stored);
+    RETURN_IF_ERROR(pushing == nullptr ? PrunePush(stored)
+                                       : PlanPush(*pushing, section.key, stored));
+    // Last, because groups can exceed the limit of AppliedSettings.
+    const YamlNode none;
+    const YamlNode* const groups = section.Find("groups");
+    RETURN_IF_ERROR(PlanGroups(groups == nullptr ? none : *groups, section.key, stored));
+    if (declared_ != applied_ && level() >= kLevelOfLabels) plan_.applied[section.key] = declared_;
+    return absl::OkStatus();
+  }
+
+  // 0 with a node that does not report it.
+  FeatureLevel level() const { return FeatureLevel(node_.feature_level()); }
+
+  // The same as Add for a declared section, whose omitted keys it reviews.
+  bool AddDeclared(const YamlNode& before, ApplyStep step, const YamlNode& after,
+                   const YamlNode& section) {
+    NoteAppliedKeys(step, section, after, &declared_);
+    if (!Add(before, std::move(step), after)) return false;
+    review_.AddStep(plan_.steps.back(), section, applied_);
+    return true;
   }
 
   absl::Status PlanOptions(const YamlNode& section, const v1::Queue& stored) {
@@ -146,6 +165,7 @@ class ApplyPlanner {
     }
     ASSIGN_OR_RETURN(v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy(),
                                                         sqs_level_.value_or(kNewestLevel)));
+    wanted = ComparableQueue(std::move(wanted), level());
     RETURN_IF_ERROR(CompleteSqsSettings(section, stored, &wanted));
     for (std::string& note : SqsNotesOf(section, stored, wanted))
       plan_.notes.push_back(std::move(note));
@@ -169,12 +189,21 @@ class ApplyPlanner {
       }
     }
     review_.AddQueue(section, stored, request);
-    step.run = ApplyCallOf<v1::Queue>("/holdfast.v1.Holdfast/UpdateQueue", request);
+    const YamlNode before = stored.name().empty() ? YamlNode() : WriteQueueSection(stored);
     const YamlNode after = WriteQueueSection(wanted);
+    step.differences = DiffSections(before, after);
+    // A reset applies only to the values that were reviewed.
+    if (level() >= kLevelOfRevisions && !OmittedKeysOf(step, section, AppliedSettings()).empty()) {
+      request.set_expected_revision(stored.revision());
+    }
+    // A request with any reserved label replaces them all.
+    if (HasReservedLabels(request.queue()) && applied_ != AppliedSettings()) {
+      (*request.mutable_queue()->mutable_labels())[kAppliedLabel] = applied_.Text();
+    }
+    step.run = ApplyCallOf<v1::Queue>("/holdfast.v1.Holdfast/UpdateQueue", request);
     if (!stored.name().empty() && after.children.empty() && request.update_mask().paths().empty())
       plan_.keeps.push_back(step);
-    const YamlNode before = stored.name().empty() ? YamlNode() : WriteQueueSection(stored);
-    if (Add(before, std::move(step), after)) review_.AddStep(plan_.steps.back(), section);
+    AddDeclared(before, std::move(step), after, section);
     return absl::OkStatus();
   }
 
@@ -223,7 +252,12 @@ class ApplyPlanner {
     }
     std::map<std::string, const YamlNode*> sections;
     for (const YamlNode& section : groups.children) sections[section.key] = &section;
-    for (const ApplyStep& step : changes.updates) review_.AddStep(step, *sections.at(step.name));
+    for (const ApplyStep& step : changes.updates) {
+      review_.AddStep(step, *sections.at(step.name), applied_);
+    }
+    for (const YamlNode& group : changes.written.children) {
+      NoteAppliedKeys({.kind = Kind::kGroup, .name = group.key}, group, group, &declared_);
+    }
     groups_.declared += groups.children.size();
     groups_.pruned += changes.removals.size();
     std::ranges::move(changes.removals, std::back_inserter(plan_.steps));
@@ -235,10 +269,11 @@ class ApplyPlanner {
     ++settings_.declared;
     ASSIGN_OR_RETURN(const DeclaredSchedule wanted,
                      ReadScheduleSection(section, queue, node_.body_bytes_max()));
-    YamlNode before;
+    std::optional<schedule::v1::Schedule> stored;
     if (undeclared_[queue].erase(section.key) > 0) {
-      ASSIGN_OR_RETURN(before, FetchScheduleSection(queue, client_, section.key));
+      ASSIGN_OR_RETURN(stored, FetchStoredSchedule(queue, client_, section.key));
     }
+    YamlNode before = stored.has_value() ? WriteScheduleSection(*stored) : YamlNode();
     if (wanted.result.dedup_scope_omitted()) {
       // That is how a key without a scope is stored below feature level 8.
       schedule::v1::Schedule older = wanted.result;
@@ -266,9 +301,8 @@ class ApplyPlanner {
     step.permissions.emplace_back(auth::Permission::kEnqueue, queue);
     step.run = ApplyCallOf<schedule::v1::PutScheduleResponse>(SchedulesMethodPath("PutSchedule"),
                                                               wanted.request);
-    if (Add(before, std::move(step), after)) {
-      review_.AddSchedule(plan_.steps.back(), wanted.request);
-      review_.AddStep(plan_.steps.back(), section);
+    if (AddDeclared(before, std::move(step), after, section)) {
+      review_.AddSchedule(plan_.steps.back(), stored, wanted.request);
     }
     return absl::OkStatus();
   }
@@ -285,12 +319,6 @@ class ApplyPlanner {
     }
     const UrlScreen screen(section);
     const std::string dropped = DroppedSubscriberNames(*stored, request.settings(), screen);
-    if (!options_.prune &&
-        request.settings().subscribers_size() < stored->settings().subscribers_size()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          section.Place(), "queue ", queue, " has more subscribers than the file: ", dropped,
-          ". To delete them, add --prune. To keep all, leave out the key subscribers"));
-    }
     if (!dropped.empty()) {
       plan_.notes.push_back(absl::StrCat(section.Place(), "the list of subscribers of queue ",
                                          queue, " removes ", dropped));
@@ -313,12 +341,13 @@ class ApplyPlanner {
     }
     step.run = [request](Client* client) { return SendPushUpdate(request, client).status(); };
     step.rehearse = [request](Client* client) { return RehearsePushUpdate(request, client); };
-    review_.AddPush(section, stored->settings(), request);
-    if (!options_.prune) review_.AddUnprunedSubscribers(section, stored->settings(), request);
+    review_.AddPush(section, stored->settings(), request, applied_, options_);
     const YamlNode before =
         stored->has_settings() ? screen.Section(WritePushSection(stored->settings())) : YamlNode();
-    if (Add(before, std::move(step), screen.Section(WritePushSection(request.settings())))) {
-      review_.AddStep(plan_.steps.back(), section);
+    AddDeclared(before, std::move(step), screen.Section(WritePushSection(request.settings())),
+                section);
+    for (const push::v1::Subscriber& each : request.settings().subscribers()) {
+      NoteAppliedSubscriber(each, &declared_);
     }
     return absl::OkStatus();
   }
@@ -401,7 +430,9 @@ class ApplyPlanner {
   const TtlReach ttl_;
   Client* const client_;
   ApplyReview review_;
-  bool retimes_ = false;  // a step has retroactive_ttl
+  AppliedSettings applied_;   // of the current queue, by the last apply
+  AppliedSettings declared_;  // the same, by this one
+  bool retimes_ = false;      // a step has retroactive_ttl
   v1::NodeInfo node_;
   v1::QueueDefaults defaults_;
   std::optional<FeatureLevel> sqs_level_;  // fetched for the first queue with the key `sqs`

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/warnings/warning_kind.h"
+#include "cli/apply/applied_settings.h"
 #include "cli/apply/section_diff.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
@@ -60,6 +62,9 @@ struct ApplyPlan {
   std::vector<ApplyStep> keeps;
   std::vector<std::string> notes;  // side effects, and what stays although the file lacks it
   std::vector<ApplyWarning> warnings;
+  // By queue, where they differ from the stored ones. Store them after the last step, so that an
+  // interrupted apply can still reset what it was about to.
+  std::map<std::string, AppliedSettings> applied;
 };
 
 struct PruneOptions {

@@ -8,13 +8,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status_macros.h"
 #include "base/warnings/warning_table.h"
 #include "cli/apply/omitted_keys.h"
 #include "cli/apply/stored_setup.h"
 #include "cli/flags/limit_words.h"
 #include "cli/queues/override_commands.h"
 #include "queue/model/option_table.h"
-#include "queue/model/records.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/rpc/push_messages.h"
@@ -49,25 +49,51 @@ std::optional<uint64_t> ReservedLimitOf(const v1::GroupOverrides& overrides) {
   return overrides.max_reserved();
 }
 
-// The parts of a subscriber that can get a warning.
-std::string TargetAndFilterOf(const push::v1::Subscriber& subscriber) {
-  push::v1::Subscriber parts;
-  parts.set_url(subscriber.url());
-  parts.set_queue(subscriber.queue());
-  *parts.mutable_match() = subscriber.match();
-  return parts.SerializeAsString();
+schedule::v1::PutScheduleRequest PutRequestOf(const schedule::v1::Schedule& stored) {
+  schedule::v1::PutScheduleRequest request;
+  *request.mutable_timing() = stored.timing();
+  *request.mutable_job() = stored.job();
+  return request;
 }
 
-// Only the names and targets.
-PushSettings ReviewedTargetsOf(const push::v1::PushSettings& settings) {
-  PushSettings targets;
-  for (const push::v1::Subscriber& each : settings.subscribers()) {
-    PushSubscriber& target = targets.subscribers.emplace_back();
-    target.name = each.name();
-    target.url = each.url();
-    target.queue = each.queue();
+// Only the name, the target and the filter.
+PushSubscriber ReviewedSubscriberOf(const std::string& queue, const push::v1::Subscriber& given) {
+  push::v1::PutSubscriberRequest put;
+  put.set_queue(queue);
+  *put.mutable_subscriber() = given;
+  PushSubscriber parsed;
+  PushSubscriber subscriber;
+  if (ReadPutSubscriber(put, &parsed) == nullptr) subscriber.match = parsed.match;
+  subscriber.name = given.name();
+  subscriber.url = given.url();
+  subscriber.queue = given.queue();
+  return subscriber;
+}
+
+// The stored subscribers whose loss or narrower filter the file's author may not know of.
+PushSettings GuardedSubscribers(const std::string& queue, const push::v1::PushSettings& stored,
+                                const PushSettings& after, const AppliedSettings& applied) {
+  const auto is_new_url = [&stored](const PushSubscriber& each) {
+    return !each.url.empty() && std::none_of(stored.subscribers().begin(),
+                                             stored.subscribers().end(), [&each](const auto& old) {
+                                               return old.url() == each.url ||
+                                                      old.name() == each.name;
+                                             });
+  };
+  auto new_urls = std::ranges::count_if(after.subscribers, is_new_url);
+  PushSettings guarded;
+  for (const push::v1::Subscriber& old : stored.subscribers()) {
+    const bool stays = std::ranges::any_of(after.subscribers, [&old](const PushSubscriber& each) {
+      return each.queue == old.queue() && (each.url == old.url() || each.name == old.name());
+    });
+    if (applied.Has(SettingOfSubscriber(old))) {
+      // The default name is the URL, so an edit of the URL changes both.
+      const bool is_unnamed = !old.url().empty() && old.name().find("://") != std::string::npos;
+      if (stays || (is_unnamed && new_urls-- > 0)) continue;
+    }
+    guarded.subscribers.push_back(ReviewedSubscriberOf(queue, old));
   }
-  return targets;
+  return guarded;
 }
 
 }  // namespace
@@ -75,11 +101,10 @@ PushSettings ReviewedTargetsOf(const push::v1::PushSettings& settings) {
 std::string ReviewedWarningCodes() {
   std::string codes;
   for (const WarningKind* const kind :
-       {&kWarnGroupStopWithDeadLetters, &kWarnRunsWithoutWait, &kWarnTtlNotRetroactive,
-        &kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnDelayBeyondTtl,
-        &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue, &kWarnFilterIsPlainText,
-        &kWarnCopyIgnoresSqsSettings, &kWarnSubscriberRemoved, &kWarnFilterNarrowed,
-        &kWarnFilterRemoved, &kWarnCronEitherDay, &kWarnScheduleHasTwin}) {
+       {&kWarnGroupLimitBreaksOrder, &kWarnCronWeekdayNumbers, &kWarnCronEitherDay,
+        &kWarnDelayBeyondTtl, &kWarnJobWithoutGroup, &kWarnScheduleInOtherQueue,
+        &kWarnScheduleHasTwin, &kWarnSubscriberRemoved, &kWarnFilterNarrowed,
+        &kWarnFilterRemoved}) {
     codes.append(codes.empty() ? "" : ",").append(kind->code);
   }
   return codes;
@@ -107,12 +132,6 @@ void ApplyReview::AddQueue(const YamlNode& section, const v1::Queue& stored,
   const QueueOptions after = MergeOptions(before, ReviewedOptionsOf(update.queue()), fields);
   options_[section.key] = after;
   if (IsOrderedByLimit(after) && !IsOrderedByLimit(before)) newly_ordered_.insert(section.key);
-  Add(section.Place(), OptionWarnings(after, fields), section.key);
-  if (!update.retroactive_ttl()) {
-    const v1::QueueCounts& counts = stored.counts();
-    const uint64_t jobs = counts.ready() + counts.delayed() + counts.reserved();
-    Add(section.Place(), TtlWarnings(before, after, jobs), section.key);
-  }
   if ((fields & kFieldOf<&QueueOptions::retry>) != 0 && !HasWholeRetryPolicy(section)) {
     AddZeroLimit(section.Find("max-attempts"), section.key);
   }
@@ -147,11 +166,16 @@ void ApplyReview::AddGroups(const YamlNode& groups, const std::string& queue,
 }
 
 void ApplyReview::AddSchedule(const ApplyStep& step,
+                              const std::optional<schedule::v1::Schedule>& stored,
                               const schedule::v1::PutScheduleRequest& request) {
   const std::optional<ScheduleSpec> spec = ReviewedSpecOf(request);
   if (!spec.has_value()) return;
-  Add(step.place, TimingWarnings(*spec), step.queue);
-  Add(step.place, ScheduledJobWarnings(spec->job, options_.at(step.queue)), step.queue);
+  const auto old_request = PutRequestOf(stored.value_or(schedule::v1::Schedule()));
+  const std::optional<ScheduleSpec> old = ReviewedSpecOf(old_request);
+  Add(step.place,
+      ScheduleChangeWarnings(old.has_value() ? &*old : nullptr, *spec, step.queue,
+                             options_.at(step.queue)),
+      step.queue);
   if (step.action == ApplyStep::Action::kCreate) new_schedules_.push_back({step.place, request});
 }
 
@@ -161,43 +185,29 @@ void ApplyReview::AddKeptSchedules(const std::string& queue, const std::set<std:
 }
 
 void ApplyReview::AddPush(const YamlNode& section, const push::v1::PushSettings& stored,
-                          const push::v1::UpdatePushRequest& request) {
-  AddOmitted(section, OmittedSubscriberKeys(stored, request), request.queue());
-  std::set<std::string> known;
-  for (const auto& each : stored.subscribers()) known.insert(TargetAndFilterOf(each));
+                          const push::v1::UpdatePushRequest& request,
+                          const AppliedSettings& applied, const PruneOptions& pruning) {
+  const std::string& queue = request.queue();
+  AddOmitted(section, OmittedSubscriberKeys(stored, request, applied), queue);
+  PushSettings after;
   for (const push::v1::Subscriber& each : request.settings().subscribers()) {
-    if (known.contains(TargetAndFilterOf(each))) continue;
-    push::v1::PutSubscriberRequest put;
-    put.set_queue(request.queue());
-    *put.mutable_subscriber() = each;
-    PushSubscriber subscriber;
-    if (ReadPutSubscriber(put, &subscriber) != nullptr) continue;
-    Add(section.Place(), FilterWarnings(subscriber), request.queue());
-    if (each.queue().empty()) continue;
-    new_copies_.push_back({section.Place(), request.queue(), each.queue()});
+    after.subscribers.push_back(ReviewedSubscriberOf(queue, each));
+  }
+  const PushSettings before = GuardedSubscribers(queue, stored, after, applied);
+  for (SettingWarning found : RemovalWarnings(before, after)) {
+    const bool is_removal = found.kind == &kWarnSubscriberRemoved;
+    // A filter that is removed counts as omitted.
+    if (found.kind == &kWarnFilterRemoved || (is_removal && pruning.prune)) continue;
+    if (is_removal) {
+      found.detail += " To delete them, add --prune. To keep all, leave out the key subscribers.";
+    }
+    Add(section.Place(), {found}, queue);
   }
 }
 
-void ApplyReview::AddUnprunedSubscribers(const YamlNode& section,
-                                         const push::v1::PushSettings& stored,
-                                         const push::v1::UpdatePushRequest& request) {
-  PushSettings before = ReviewedTargetsOf(stored);
-  const PushSettings after = ReviewedTargetsOf(request.settings());
-  const auto has_new_url = [&before](const PushSubscriber& each) {
-    return !each.url.empty() &&
-           std::ranges::count(before.subscribers, each.url, &PushSubscriber::url) == 0;
-  };
-  if (std::ranges::any_of(after.subscribers, has_new_url)) {
-    // The default name is the URL, so an edit of the URL changes both.
-    std::erase_if(before.subscribers, [](const PushSubscriber& each) {
-      return !each.url.empty() && each.name.find("://") != std::string::npos;
-    });
-  }
-  Add(section.Place(), RemovalWarnings(before, after), request.queue());
-}
-
-void ApplyReview::AddStep(const ApplyStep& step, const YamlNode& section) {
-  AddOmitted(section, OmittedKeysOf(step, section), step.queue);
+void ApplyReview::AddStep(const ApplyStep& step, const YamlNode& section,
+                          const AppliedSettings& applied) {
+  AddOmitted(section, OmittedKeysOf(step, section, applied), step.queue);
 }
 
 void ApplyReview::AddOmitted(const YamlNode& section, const std::vector<std::string>& keys,
@@ -225,7 +235,7 @@ void ApplyReview::ReviewNamesake(const NewSchedule& added) {
   Add(added.place, {{.kind = &kWarnScheduleInOtherQueue, .detail = detail}}, request.queue());
 }
 
-void ApplyReview::ReviewTwins(const std::string& queue, const std::set<std::string>& kept) {
+absl::Status ApplyReview::ReviewTwins(const std::string& queue, const std::set<std::string>& kept) {
   constexpr size_t kReadsMax = 100;
   std::vector<std::pair<const NewSchedule*, ScheduleSpec>> added;
   for (const NewSchedule& each : new_schedules_) {
@@ -235,12 +245,10 @@ void ApplyReview::ReviewTwins(const std::string& queue, const std::set<std::stri
   }
   size_t reads = 0;
   for (const std::string& name : kept) {
-    if (added.empty() || ++reads > kReadsMax) return;
-    const auto other = FetchStoredSchedule(queue, client_, name).value_or(std::nullopt);
+    if (added.empty() || ++reads > kReadsMax) break;
+    ASSIGN_OR_RETURN(const auto other, FetchStoredSchedule(queue, client_, name));
     if (!other.has_value() || other->paused()) continue;
-    schedule::v1::PutScheduleRequest request;
-    *request.mutable_timing() = other->timing();
-    *request.mutable_job() = other->job();
+    const schedule::v1::PutScheduleRequest request = PutRequestOf(*other);
     const std::optional<ScheduleSpec> theirs = ReviewedSpecOf(request);
     if (!theirs.has_value()) continue;
     for (const auto& [twin, ours] : added) {
@@ -250,23 +258,12 @@ void ApplyReview::ReviewTwins(const std::string& queue, const std::set<std::stri
       break;
     }
   }
+  return absl::OkStatus();
 }
 
-void ApplyReview::ReviewCopy(const NewCopy& copy) {
-  QueueRecord record;
-  record.name = copy.subscriber;
-  const auto declared = options_.find(copy.subscriber);
-  record.options =
-      declared != options_.end()
-          ? declared->second
-          : ReviewedOptionsOf(client_->GetQueue(copy.subscriber).value_or(v1::Queue()));
-  Add(copy.place, CopyWarnings(copy.topic, record), copy.topic);
-}
-
-std::vector<ApplyWarning> ApplyReview::Finish() {
+absl::StatusOr<std::vector<ApplyWarning>> ApplyReview::Finish() {
   for (const NewSchedule& each : new_schedules_) ReviewNamesake(each);
-  for (const auto& [queue, names] : kept_names_) ReviewTwins(queue, names);
-  for (const NewCopy& each : new_copies_) ReviewCopy(each);
+  for (const auto& [queue, names] : kept_names_) RETURN_IF_ERROR(ReviewTwins(queue, names));
   for (const auto& [queue, sentences] : omitted_) {
     Add("", {{.kind = &kWarnOmittedSettingReset, .detail = absl::StrJoin(sentences, " ")}}, queue);
   }

@@ -114,6 +114,9 @@ absl::StatusOr<GroupChanges> CompareGroups(const YamlNode& groups, const std::st
     ASSIGN_OR_RETURN(*request.mutable_overrides(), ReadGroupSection(section, queue));
     if (section.Find("paused") == nullptr) request.mutable_overrides()->set_paused(before.paused());
     if (OverridesAnything(request.overrides())) ++changes.overridden;
+    v1::GroupOverrides limits = request.overrides();
+    limits.clear_paused();
+    changes.written.Add(section.key, WriteGroupSection(limits));
     ApplyStep step = GroupStepBetween(before, request);
     step.place = section.Place();
     if (step.run != nullptr) changes.updates.push_back(std::move(step));
@@ -139,7 +142,12 @@ YamlNode WriteGroupsKey(const OverridesByGroup& stored) {
   for (const auto& [name, overrides] : stored) {
     v1::GroupOverrides limits = overrides;
     limits.clear_paused();
-    if (OverridesAnything(limits)) groups.Add(name, WriteGroupSection(limits));
+    if (!OverridesAnything(limits)) continue;
+    YamlNode section = WriteGroupSection(limits);
+    for (YamlNode& limit : section.children) {
+      if (limit.text == "0") limit.text = "unlimited";
+    }
+    groups.Add(name, std::move(section));
   }
   return groups;
 }

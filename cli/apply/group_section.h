@@ -27,6 +27,7 @@ struct GroupChanges {
   std::vector<ApplyStep> updates;
   // For the groups that have limits, but no section. They leave the pauses.
   std::vector<ApplyStep> removals;
+  YamlNode written = YamlNode::Map();  // the declared groups after the updates
   // How many groups have overrides after the updates, and how many of them the removals free.
   size_t overridden = 0;
   size_t freed = 0;
@@ -35,7 +36,7 @@ struct GroupChanges {
 // `groups`: the value of that key. Errors: INVALID_ARGUMENT for a mistake in the file.
 absl::StatusOr<GroupChanges> CompareGroups(const YamlNode& groups, const std::string& queue,
                                            OverridesByGroup stored);
-// The value of the key `groups`. It has the limits, but no pauses.
+// The value of the key `groups`. It has the limits, but no pauses, and writes 0 as `unlimited`.
 YamlNode WriteGroupsKey(const OverridesByGroup& stored);
 
 }  // namespace holdfast

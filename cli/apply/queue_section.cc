@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "cli/apply/applied_settings.h"
 #include "cli/apply/file_keys.h"
 #include "cli/apply/sqs_section.h"
 #include "cli/flags/values.h"
@@ -128,6 +129,9 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
                                queue));
   RETURN_IF_ERROR(ReadLabelsKey(section, queue));
   RETURN_IF_ERROR(ReadGroupOrderedKey(section, queue));
+  if (queue->group_runs() && queue->group_failure() == v1::GROUP_FAILURE_UNSPECIFIED) {
+    queue->set_group_failure(v1::GROUP_FAILURE_WAIT);
+  }
   RETURN_IF_ERROR(CheckBurstKeys(section, *queue));
   if (queue->has_retry_policy() && !is_sqs)
     CompleteRetryKeys(section, default_retry, queue->mutable_retry_policy());
@@ -140,13 +144,22 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
 }
 
 YamlNode WriteQueueSection(const v1::Queue& queue) {
-  YamlNode section =
-      WriteFileKeys(WithOwnOptions(queue), QueueFileKeys(), WithOwnOptions(v1::Queue()));
+  v1::Queue defaults = WithOwnOptions(v1::Queue());
+  if (queue.group_runs()) defaults.clear_group_failure();  // runs change its default
+  YamlNode section = WriteFileKeys(WithOwnOptions(queue), QueueFileKeys(), defaults);
   YamlNode labels = YamlNode::Map();
   for (const auto& [key, value] : SortedQueueLabels(queue))
     labels.Add(key, YamlNode::Scalar(value));
   if (!queue.labels().empty()) section.Add("labels", std::move(labels));
   return section;
+}
+
+v1::Queue ComparableQueue(v1::Queue queue, FeatureLevel level) {
+  queue.mutable_labels()->erase(kAppliedLabel);
+  if (level < kLevelOfKeptOrder && queue.cancel_mode() == v1::CANCEL_MODE_NOW) {
+    queue.clear_cancel_mode();
+  }
+  return queue;
 }
 
 v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Queue& wanted) {
@@ -157,6 +170,8 @@ v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Que
       paths.insert(key.path.substr(0, key.path.find('.')));
   }
   if (SortedQueueLabels(stored) != SortedQueueLabels(wanted)) paths.insert("labels");
+  // Without a mode, the node would choose one for the runs.
+  if (paths.contains("group_runs")) paths.insert("group_failure");
   // Without the labels, the node would derive SQS's visibility timeout from the lease.
   if (paths.contains("default_lease") && HasReservedLabels(wanted)) paths.insert("labels");
   v1::UpdateQueueRequest request;
@@ -164,7 +179,7 @@ v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Que
   // An empty mask would stand for every option that is set.
   if (!paths.empty()) *request.mutable_queue() = wanted;
   if (request.queue().has_retry_policy()) {
-    // An explicit 0 tells the server that the backoff was not forgotten.
+    // A backoff of 0 must be present, or it would inherit.
     request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min();
   }
   for (const std::string& path : paths) request.mutable_update_mask()->add_paths(path);

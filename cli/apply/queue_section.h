@@ -21,6 +21,10 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
 // The options that differ from their defaults.
 YamlNode WriteQueueSection(const v1::Queue& queue);
 
+// The queue as files see it: without kAppliedLabel, and without a cancel mode that equals the
+// default at the cluster's `level`.
+v1::Queue ComparableQueue(v1::Queue queue, FeatureLevel level);
+
 // Sets only the options that differ, so it needs no higher feature level than they do.
 v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Queue& wanted);
 

@@ -13,7 +13,6 @@
 namespace holdfast {
 namespace {
 
-// nullopt if there is no such schedule.
 absl::StatusOr<YamlNode> ExportStoredQueue(const v1::Queue& queue,
                                            const std::set<std::string>& names, Client* client,
                                            ExportNotes* notes) {
@@ -121,10 +120,12 @@ absl::StatusOr<YamlNode> ExportStoredSetup(const std::string& prefix, Client* cl
                                            ExportNotes* notes) {
   ASSIGN_OR_RETURN(const std::vector<v1::Queue> stored, FetchStoredQueues(prefix, client));
   ASSIGN_OR_RETURN(ScheduleNamesByQueue names, FetchScheduleNames(client));
+  ASSIGN_OR_RETURN(const v1::NodeInfo node, client->GetNodeInfo());
+  const FeatureLevel level(node.feature_level());
   YamlNode queues = YamlNode::Map();
   for (const v1::Queue& queue : stored) {
-    ASSIGN_OR_RETURN(YamlNode section,
-                     ExportStoredQueue(queue, names[queue.name()], client, notes));
+    ASSIGN_OR_RETURN(YamlNode section, ExportStoredQueue(ComparableQueue(queue, level),
+                                                         names[queue.name()], client, notes));
     queues.Add(queue.name(), std::move(section));
   }
   YamlNode root = YamlNode::Map();

@@ -26,6 +26,7 @@
 #include "base/quantity.h"
 #include "base/shell_command.h"
 #include "base/status_macros.h"
+#include "base/warnings/warning_table.h"
 #include "cli/backup/backup_download.h"
 #include "cli/backup/backup_output.h"
 #include "cli/backup/key_command.h"
@@ -410,17 +411,26 @@ void ReportWorkflowLosses(const QueueRestorer::Counts& counts, nlohmann::json* j
          "(messages: ");
 }
 
+std::string GuardCodes() {
+  std::string codes(kWarnJobWithoutGroup.code);  // a guard in some queues
+  for (const WarningKind* const kind : AllWarningKinds()) {
+    if (kind->is_guard) codes.append(",").append(kind->code);
+  }
+  return codes;
+}
+
 absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {
   QueueCatalog catalog;
   RETURN_IF_ERROR(CheckChosenQueues(arguments, &catalog));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path, arguments.access));
   WarnIfNoCut(reader.header());
   context->NeverRejectWarnings();  // it copies what was there, and must not stop halfway
-  context->TakeOverWarnings("duplicate_of_removed_job");  // its advice is for producers
+  context->TakeOverWarnings(GuardCodes());
+  ASSIGN_OR_RETURN(const v1::NodeInfo node, context->client().GetNodeInfo());
   PushRestorer pushes(&context->client(), arguments.pushes());
   QueueRestorer restorer(
-      &context->client(), &catalog, &pushes, reader.header().cluster_id(),
-      LogDuration::Micros(reader.header().wall_shift_micros()),
+      &context->client(), FeatureLevel(node.feature_level()), &catalog, &pushes,
+      reader.header().cluster_id(), LogDuration::Micros(reader.header().wall_shift_micros()),
       {arguments.queues.begin(), arguments.queues.end()},
       arguments.restart_workflows ? RestoredRoots::kRestart : RestoredRoots::kSkip,
       arguments.round);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <optional>
 #include <tuple>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "cli/apply/applied_settings.h"
 #include "cli/backup/restored_spec.h"
 #include "cli/flags/node_checks.h"
 #include "client/duration.h"
@@ -24,8 +26,11 @@
 #include "server/api/message_group.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/former_clusters.h"
 #include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/push_receipts.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
 #include "server/engine/codec/unmatched_label.h"
 #include "server/services/outbox/arrivals.h"
 
@@ -51,8 +56,12 @@ absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = 
   return std::min(absl::FromUnixMicros(micros) + SpanOf(wall_shift) - now, kLongestSpan);
 }
 
-bool HasDefaultOptions(v1::Queue queue) {
+bool HasDefaultOptions(v1::Queue queue, FeatureLevel level) {
+  if (level < kLevelOfKeptOrder && queue.cancel_mode() == v1::CANCEL_MODE_NOW) {
+    queue.clear_cancel_mode();  // older nodes report their default so
+  }
   queue.mutable_labels()->erase(std::string(kUnmatchedLabel));  // from an interrupted restore
+  queue.mutable_labels()->erase(kAppliedLabel);
   QueueOptions options;
   return ReadQueueOptions(queue, &options) == nullptr && options == QueueOptions();
 }
@@ -72,9 +81,10 @@ v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
   request.mutable_update_mask()->add_paths("*");
   request.mutable_queue()->set_name(record.name);
   FillQueueOptions(record.options, request.mutable_queue());
-  // A backoff that is present, even as 0, counts as intended and gets no warning.
-  if (record.options.retry.max_attempts > 1)
+  // A backoff of 0 must be present, or it would inherit.
+  if (request.queue().has_retry_policy()) {
     request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min();
+  }
   return request;
 }
 
@@ -131,10 +141,23 @@ bool IsRejectionByFullGroup(const google::rpc::Status& error) {
 }
 
 // A kicked job that its batch has counted as failed would be pending in the restored one. And the
-// cancel of a restored batch would delete the buried jobs that the original's has spared.
+// cancel of a restored batch would delete the jobs that the original's has spared.
 bool RejoinsBatch(const Job& job, const BatchRow& batch) {
-  return IsOutboxEntry(job) || IsAwaitedByBatch(job) ||
-         (job.state == JobState::kBuried && !batch.cancel_requested);
+  if (batch.cancel_requested) return IsOutboxEntry(job);
+  return IsOutboxEntry(job) || IsAwaitedByBatch(job) || job.state == JobState::kBuried;
+}
+
+// True if the cluster was about to delete the job, which is not cancelled yet.
+bool EndsWithItsBatch(const Job& job, const BatchRow& batch) {
+  const bool is_spared = job.tie == BatchTie::kNamed || job.tie == BatchTie::kStopping ||
+                         (batch.is_strict_by_default && job.tie == BatchTie::kFailed);
+  return batch.cancel_requested && !is_spared;
+}
+
+// A reserved job does not stop duplicates in the scope kWaiting. A pending one has no scope yet.
+DedupScope SavedScopeOf(const Job& job) {
+  if (IsPending(job)) return DedupScope::kNaming;
+  return HoldsKeyInReserve(job) ? DedupScope::kWindow : job.key_scope;
 }
 
 // Whether lists that showed `listed` different jobs between two reads of a queue have missed none.
@@ -150,6 +173,7 @@ bool ListsWereComplete(const v1::Queue& before, uint64_t listed, const v1::Queue
 absl::StatusOr<bool> QueueRestorer::OpenTarget(const std::string& name) {
   Target& target = targets_[name];
   target.request.set_queue(name);
+  target.request.set_per_job_results(true);
   v1::GetQueueRequest request;
   request.set_name(name);
   const absl::StatusOr<v1::Queue> running = client_->Call(&JobStub::GetQueue, request);
@@ -180,6 +204,34 @@ absl::Status QueueRestorer::RequireGroupCaps() {
   return CheckNodeKnowsField("holdfast.v1.Queue.group_max_jobs", "--group-max-jobs", client_);
 }
 
+absl::Status QueueRestorer::BeginShard(const ShardSnapshotDescriptor& descriptor) {
+  shard_ = descriptor.shard;
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::OnOtherRow(Table table, std::string_view key, std::string_view value) {
+  if (table != Table::kMeta) return absl::OkStatus();
+  const auto kind = static_cast<MetaKind>(key[sizeof(ShardId)]);
+  if (kind == MetaKind::kCatalog) {
+    ASSIGN_OR_RETURN(const SmallRowKey parsed, ParseSmallRowKey(shard_, key));
+    ASSIGN_OR_RETURN(const SmallRow row, DecodeSmallRow(parsed, value));
+    const std::string& name = std::get<CatalogKey>(parsed).key;
+    if (name.starts_with(kFormerClusterSection)) former_clusters_[name] = std::get<CatalogRow>(row);
+  }
+  if (kind != MetaKind::kDedupByKey) return absl::OkStatus();
+  for (const auto& [queue, target] : shard_targets_) {
+    const std::string prefix = DedupRowKey(shard_, queue, "");
+    if (!key.starts_with(prefix) || key.substr(prefix.size()).starts_with(kRestoreKeyPrefix)) {
+      continue;
+    }
+    ASSIGN_OR_RETURN(const DedupRecord entry,
+                     DecodeDedupRow(queue, key.substr(prefix.size()), value));
+    const LogTime end = entry.expires == LogTime::Never() ? entry.window_end : entry.expires;
+    if (LeftUntil(end, wall_shift_) > absl::ZeroDuration()) window_ends_[entry.job] = end;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.push != nullptr) push_queues_.insert(queue.name);
   if (!names_.contains(queue.name)) return absl::OkStatus();
@@ -207,7 +259,7 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (!target.is_original) omissions_.NoteLostQueue(queue);
   if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
-  const bool is_blank = !exists || HasDefaultOptions(target.queue);
+  const bool is_blank = !exists || HasDefaultOptions(target.queue, level_);
   const bool lacks_push = queue.push != nullptr && !target.queue.pushes();
   if (lacks_push && is_blank) RETURN_IF_ERROR(pushes_->Check(queue));
   if (lacks_push && !is_blank) ++counts_.not_pushing;
@@ -232,7 +284,7 @@ absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
   if (!names_.contains(row.queue) || row.state == BatchState::kFinished) return absl::OkStatus();
   if (row.is_strict)
     RETURN_IF_ERROR(CheckNodeKnowsLevel7(row.queue, "has a strict batch", client_));
-  RestoredBatch& batch = batches_.emplace_back(key_prefix_, row);
+  RestoredBatch& batch = batches_.emplace_back(key_prefix_, row, level_);
   shard_batches_[id] = &batch;
   return batch.LookUp(client_);
 }
@@ -275,13 +327,16 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
     return absl::OkStatus();
   }
   if (batch != nullptr) {
-    // The cluster was about to delete it.
-    if (batch->row().cancel_requested && job.tie != BatchTie::kNamed) return absl::OkStatus();
+    if (EndsWithItsBatch(job, batch->row())) return absl::OkStatus();
     if (!RejoinsBatch(job, batch->row())) batch = nullptr;
   }
   if (lane.has_value()) {
     if (names_.contains(std::string(lane->target)) && !census_->HasArrived(job)) {
-      outbox_entries_[job.id] = {.job = job, .lane = queue->name, .batch = batch};
+      outbox_entries_[job.id] = {
+          .job = job,
+          .lane = queue->name,
+          .batch = batch,
+          .cluster_id = std::string(ClusterOfJob(former_clusters_, job.id, cluster_id_))};
     }
     return absl::OkStatus();
   }
@@ -301,6 +356,8 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
                    .priority = job.priority,
                    .keep_seconds = job.keep_seconds,
                    .state = drops_delay ? JobState::kReady : job.state,
+                   .key_scope = SavedScopeOf(job),
+                   .is_adopted = job.tie == BatchTie::kStopping,
                    .holds_group = HasGroup(job) && WaitsForRetry(job) && !drops_delay &&
                                   target->second->queue.group_failure() > v1::GROUP_FAILURE_NEXT,
                    .has_statuses = queue->push != nullptr && job.note_bytes != 0,
@@ -385,7 +442,7 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
   v1::ListJobsRequest request;
   request.set_queue(target.request.queue());
   request.set_state(state);
-  request.set_view(v1::JOB_VIEW_FULL);  // for the dedup keys
+  request.set_view(v1::JOB_VIEW_FULL);  // for the keys
   request.set_body_bytes_max(1);
   request.set_page_size(kItemsPerCommandMax);
   do {
@@ -394,8 +451,10 @@ absl::Status QueueRestorer::MarkListed(const Target& target, v1::JobState state,
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
       MarkIfOriginal(job);
-      for (const JobId id : IdsInRestoreKey(cluster_id_, job.dedup_key())) {
-        listed_copies_[id] |= !job.dedup_key().starts_with(key_prefix_);
+      const std::string& own = job.envelope().restore_key();
+      const std::string& key = own.empty() ? job.dedup_key() : own;
+      for (const JobId id : IdsInRestoreKey(cluster_id_, key)) {
+        listed_copies_[id] |= !key.starts_with(key_prefix_);
       }
       listed->push_back(job.id());
     }
@@ -462,8 +521,26 @@ v1::JobSpec QueueRestorer::ToSpec(const SavedJob& job, const PayloadView& payloa
     *spec.mutable_ttl() = ToProto(std::max(ttl, kShortestSpan));
   }
   spec.set_buried(job.state == JobState::kBuried || ttl < kShortestSpan);
-  SetRestoreKey(key_prefix_, absl::StrCat(job.id.value()), &spec);
+  if (level_ >= kLevelOfRestoreKeys) KeepIdentity(job, payload, &spec);
   return spec;
+}
+
+void QueueRestorer::Mark(std::string_view prefix, JobId id, v1::JobSpec* spec) const {
+  const std::string name = absl::StrCat(id.value());
+  if (level_ < kLevelOfRestoreKeys) return SetRestoreKey(prefix, name, spec);
+  MarkAsRestored(prefix, name, spec);
+}
+
+void QueueRestorer::KeepIdentity(const SavedJob& job, const PayloadView& payload,
+                                 v1::JobSpec* spec) const {
+  const auto end = window_ends_.find(job.id);
+  const absl::Duration window =
+      end == window_ends_.end() ? absl::ZeroDuration() : LeftUntil(end->second, wall_shift_);
+  SetSavedKey(payload.dedup_key, job.key_scope, window, spec);
+  const std::string& queue = job.target->request.queue();
+  const PushReceipt own = {
+      .queue = queue, .identity = {ClusterOfJob(former_clusters_, job.id, cluster_id_), job.id}};
+  AddWebhookIds(payload, push_queues_.contains(queue) ? std::optional(own) : std::nullopt, spec);
 }
 
 absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
@@ -496,7 +573,7 @@ absl::Status QueueRestorer::AddHeldBack(uint64_t end) {
 
 absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload) {
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
-  const std::vector<JobId> earlier = IdsInRestoreKey(cluster_id_, view.dedup_key);
+  const std::vector<JobId> earlier = IdsInRestoreKey(cluster_id_, RestoreKeyOf(view));
   if (job->still_there || (!earlier.empty() && listed_copies_.contains(earlier.back()))) {
     ++counts_.still_there;
     if (job->batch != nullptr) job->batch->NoteKnown();
@@ -504,10 +581,8 @@ absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload
   }
   if (LeaveOutIfInWorkflow(*job)) return absl::OkStatus();
   v1::JobSpec spec = ToSpec(*job, view);
-  if (!earlier.empty()) {
-    SetRestoreKey(RestoreKeyPrefix(cluster_id_, round_, earlier.back()),
-                  absl::StrCat(job->id.value()), &spec);
-  }
+  Mark(earlier.empty() ? key_prefix_ : RestoreKeyPrefix(cluster_id_, round_, earlier.back()),
+       job->id, &spec);
   if (const auto held = held_until_.find(job->group); held != held_until_.end()) {
     job->target->held_groups[spec.group()] = LeftUntil(held->second, wall_shift_, holds_found_);
   }
@@ -521,8 +596,11 @@ absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload
   }
   if (job->batch != nullptr && job->state == JobState::kBuried) job->batch->NoteBuried();
   if (job->has_statuses || HasPushReceipts(payload)) ++counts_.statuses_lost;
-  return Add(std::move(spec), payload, job->target, job->batch,
-             {.letter = job->awaits_outbox, .steps = job->is_root, .pending = job->is_pending});
+  return Add(std::move(spec), payload, job->target, job->is_adopted ? nullptr : job->batch,
+             {.letter = job->awaits_outbox,
+              .steps = job->is_root,
+              .pending = job->is_pending,
+              .adopter = job->is_adopted ? job->batch : nullptr});
 }
 
 absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Target* target,
@@ -549,6 +627,17 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
   return absl::OkStatus();
 }
 
+void QueueRestorer::CountRestored(const std::string& queue, const Losses& losses) {
+  ++counts_.restored;
+  if (losses.origin) ++counts_.origins_lost;
+  if (losses.key && level_ < kLevelOfRestoreKeys) omissions_.NoteJobWithoutItsKey(queue);
+  if (losses.key && level_ >= kLevelOfRestoreKeys) omissions_.NoteKeptKey(queue);
+  if (losses.steps) ++counts_.restarted_roots;
+  if (losses.pending) ++counts_.were_pending;
+  if (losses.transit) ++counts_.were_in_transit;
+  if (losses.letter) ++counts_.letters_buried;
+}
+
 absl::Status QueueRestorer::Send(Target* target) {
   v1::EnqueueRequest& request = target->request;
   if (request.jobs().empty()) return absl::OkStatus();
@@ -560,6 +649,9 @@ absl::Status QueueRestorer::Send(Target* target) {
   absl::Status refusal;
   for (int i = 0; i < response.results_size() && std::cmp_less(i, losses.size()); ++i) {
     const v1::EnqueueResult& result = response.results(i);
+    RestoredBatch* const adopter = result.has_error() ? nullptr : losses[i].adopter;
+    if (adopter != nullptr) refusal.Update(adopter->Adopt(request.jobs(i), client_));
+    RestoredBatch* const owner = adopter != nullptr ? adopter : batch;
     if (IsRejectionByFullGroup(result.error())) {
       target->full_groups.insert(request.jobs(i).group());
       full_group_.Update(absl::ResourceExhaustedError(absl::StrCat(
@@ -570,16 +662,10 @@ absl::Status QueueRestorer::Send(Target* target) {
       refusal.Update(FromRpcStatus(result.error()));
     } else if (result.deduplicated()) {
       ++counts_.restored_before;
-      if (batch != nullptr) batch->NoteKnown();
+      if (owner != nullptr) owner->NoteKnown();
     } else {
-      ++counts_.restored;
-      if (losses[i].origin) ++counts_.origins_lost;
-      if (losses[i].key) omissions_.NoteJobWithoutItsKey(request.queue());
-      if (losses[i].steps) ++counts_.restarted_roots;
-      if (losses[i].pending) ++counts_.were_pending;
-      if (losses[i].transit) ++counts_.were_in_transit;
-      if (losses[i].letter) ++counts_.letters_buried;
-      if (batch != nullptr) batch->NoteAdded();
+      CountRestored(request.queue(), losses[i]);
+      if (owner != nullptr) owner->NoteAdded();
     }
   }
   request.clear_jobs();
@@ -600,6 +686,8 @@ absl::Status QueueRestorer::EndShard() {
   shard_targets_.clear();
   shard_batches_.clear();
   held_until_.clear();
+  former_clusters_.clear();
+  window_ends_.clear();
   originals_marked_ = false;
   return absl::OkStatus();
 }
@@ -639,11 +727,16 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
       !spec.group().empty() && target.queue.group_failure() > v1::GROUP_FAILURE_NEXT) {
     target.held_groups[spec.group()] = FromProto(spec.delay());
   }
-  SetRestoreKey(key_prefix_, absl::StrCat(entry.job.id.value()), &spec);
+  Mark(key_prefix_, entry.job.id, &spec);
+  const bool was_pushed = push_queues_.contains(std::string(lane.source));
+  if (level_ >= kLevelOfRestoreKeys) {
+    const PushReceipt own = {.queue = lane.source, .identity = {entry.cluster_id, entry.job.id}};
+    const bool has_own = was_pushed && entry.job.travel != Travel::kFollowUp;
+    AddWebhookIds(view, has_own ? std::optional(own) : std::nullopt, &spec);
+  }
   // The statuses become a receipt only on arrival. An entry with an ending has a note in any case.
   const bool has_statuses =
-      entry.job.note_bytes != 0 &&
-      (entry.job.ending == Ending::kNone || push_queues_.contains(std::string(lane.source)));
+      entry.job.note_bytes != 0 && (entry.job.ending == Ending::kNone || was_pushed);
   if (has_statuses || HasPushReceipts(job.payload)) ++counts_.statuses_lost;
   return Add(std::move(spec), job.payload, &target, entry.batch, {.transit = true});
 }

@@ -1,8 +1,9 @@
 // Adds some queues of a backup to a running cluster, through the public API.
 //
-// Each job gets a dedup key made of its old cluster, its old id and the round, so a second run adds
-// nothing. Another round adds the job again, unless the queue still has a copy of it. One
-// request is in flight at a time, which keeps the jobs' order even across retries.
+// Each job gets a restore key made of its old cluster, its old id and the round, so a second run
+// adds nothing. Below kLevelOfRestoreKeys, that key replaces the job's dedup key. Another round
+// adds the job again, unless the queue still has a copy of it. One request is in flight at a time,
+// which keeps the jobs' order even across retries.
 //
 // The API cannot add a job that waits for a retry. If such a job held its group, all jobs of the
 // group are delayed until that retry instead.
@@ -21,8 +22,9 @@
 // are the outbox entries of workflows. Roots can start again instead.
 //
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
-// shard is in memory, and one request. So are the chosen queues' batches and outbox entries, which
-// the shards' own limits bound. Thread-safety: thread-compatible. Ownership: the client, the census
+// shard is in memory, one request, and the ends of open dedup windows. So are the chosen queues'
+// batches and outbox entries, which the shards' own limits bound.
+// Thread-safety: thread-compatible. Ownership: the client, the census
 // and `pushes` outlive it.
 
 #ifndef HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
@@ -48,9 +50,11 @@
 #include "cli/backup/restored_spec.h"
 #include "client/client.h"
 #include "queue/model/batch_record.h"
+#include "queue/model/feature_level.h"
 #include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/records.h"
+#include "queue/tables/catalog.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/backup/backup_visitor.h"
@@ -90,10 +94,12 @@ class QueueRestorer final : public BackupVisitor {
   };
 
   // `census` has seen the whole backup. `cluster_id` and `wall_shift`: from the backup's header.
-  QueueRestorer(Client* client, const OutboxCensus* census, PushRestorer* pushes,
-                std::string cluster_id, LogDuration wall_shift, std::set<std::string> names,
-                RestoredRoots roots, uint32_t round)
+  // `level`: of the running cluster.
+  QueueRestorer(Client* client, FeatureLevel level, const OutboxCensus* census,
+                PushRestorer* pushes, std::string cluster_id, LogDuration wall_shift,
+                std::set<std::string> names, RestoredRoots roots, uint32_t round)
       : client_(client),
+        level_(level),
         census_(census),
         pushes_(pushes),
         cluster_id_(std::move(cluster_id)),
@@ -103,12 +109,14 @@ class QueueRestorer final : public BackupVisitor {
         round_(round),
         key_prefix_(RestoreKeyPrefix(cluster_id_, round)) {}
 
+  absl::Status BeginShard(const ShardSnapshotDescriptor& descriptor) override;
   absl::Status OnQueue(const QueueRecord& queue) override;
   absl::Status OnSchedule(const ScheduleKey& key) override;
   absl::Status OnBatch(BatchId id, const BatchRow& row) override;
   absl::Status OnGroup(const GroupRecord& group) override;
   absl::Status OnJob(const Job& stored, const QueueRecord* queue) override;
   absl::Status OnPayload(JobId id, std::string_view payload) override;
+  absl::Status OnOtherRow(Table table, std::string_view key, std::string_view value) override;
   absl::Status EndShard() override;
   // After the last shard: adds the jobs on their way, and completes the batches.
   // FAILED_PRECONDITION after all that if oversized jobs were left out.
@@ -125,6 +133,7 @@ class QueueRestorer final : public BackupVisitor {
     bool key = false;
     bool pending = false;
     bool transit = false;
+    RestoredBatch* adopter = nullptr;  // the job joins it in a second call
   };
   struct Target {
     v1::Queue queue;  // as the running cluster has it
@@ -142,6 +151,7 @@ class QueueRestorer final : public BackupVisitor {
     std::string lane = {};
     RestoredBatch* batch = nullptr;
     std::string payload = {};
+    std::string cluster_id = {};  // that issued its id
   };
   struct SavedJob {
     JobId id;
@@ -156,6 +166,8 @@ class QueueRestorer final : public BackupVisitor {
     uint32_t priority = 0;
     uint32_t keep_seconds = 0;
     JobState state = JobState::kReady;
+    DedupScope key_scope = DedupScope::kWindow;
+    bool is_adopted = false;
     bool holds_group = false;
     bool has_statuses = false;
     bool is_oversized = false;
@@ -195,6 +207,10 @@ class QueueRestorer final : public BackupVisitor {
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
   v1::JobSpec ToSpec(const SavedJob& job, const PayloadView& payload) const;
+  // `prefix` and `id` make up the restore key.
+  void Mark(std::string_view prefix, JobId id, v1::JobSpec* spec) const;
+  // Gives the job its own dedup key and its webhook-id.
+  void KeepIdentity(const SavedJob& job, const PayloadView& payload, v1::JobSpec* spec) const;
   absl::Status AddJob(const SavedJob* job, std::string_view payload);
   // Adds the jobs that were held back for a place before `end`, and those beyond the limit.
   absl::Status AddHeldBack(uint64_t end);
@@ -202,10 +218,12 @@ class QueueRestorer final : public BackupVisitor {
   // `payload`: as it is stored.
   absl::Status Add(v1::JobSpec spec, std::string_view payload, Target* target, RestoredBatch* batch,
                    Losses losses);
+  void CountRestored(const std::string& queue, const Losses& losses);
   absl::Status Send(Target* target);
   absl::Status SendAll();
 
   Client* const client_;
+  const FeatureLevel level_;
   const OutboxCensus* const census_;
   PushRestorer* const pushes_;
   const std::string cluster_id_;
@@ -226,6 +244,9 @@ class QueueRestorer final : public BackupVisitor {
   std::map<JobId, bool> listed_copies_;
 
   // Of the current shard.
+  ShardId shard_;
+  Catalog::Rows former_clusters_;
+  std::map<JobId, LogTime> window_ends_;  // of the dedup keys whose windows are still open
   std::map<QueueId, Target*> shard_targets_;
   std::map<BatchId, RestoredBatch*> shard_batches_;
   std::deque<SavedJob> jobs_;  // by id

@@ -40,16 +40,17 @@ std::vector<std::string> RestoreOmissions::Describe(Client* client) const {
                        "' are left out; create them again, or restore with --data-dir (schedules: ",
                        Printable(absl::StrJoin(missing, ", ")), ")"));
     }
-    if (queue.keys > 0) {
+    if (queue.keys > queue.kept_keys) {
       lines.push_back(absl::StrCat("the dedup keys of queue '", Printable(name),
                                    "' are left out, so a repeated enqueue adds its job again; only "
                                    "a restore with --data-dir keeps them (keys: ",
-                                   queue.keys, ")"));
+                                   queue.keys - queue.kept_keys, ")"));
     }
     if (queue.jobs > 0) {
       lines.push_back(absl::StrCat(
           "restored jobs of queue '", Printable(name),
-          "' lose their dedup keys, so a get, cancel or replace by key does not find them (jobs: ",
+          "' lose their dedup keys below feature level 10, so a get, cancel or replace by key does "
+          "not find them (jobs: ",
           queue.jobs, ")"));
     }
   }

@@ -22,6 +22,8 @@ class RestoreOmissions {
   void NoteSchedule(const ScheduleKey& key) { queues_[key.queue].schedules.insert(key.name); }
   // The running cluster no longer has this queue, or has a new one of its name.
   void NoteLostQueue(const QueueRecord& queue) { queues_[queue.name].keys = queue.dedup_count; }
+  // One of its keys belongs to a job that is back.
+  void NoteKeptKey(const std::string& queue) { ++queues_[queue].kept_keys; }
   void NoteJobWithoutItsKey(const std::string& queue) { ++queues_[queue].jobs; }
 
   // One sentence for each queue and kind. Skips the schedules that the cluster is seen to have.
@@ -31,6 +33,7 @@ class RestoreOmissions {
   struct OfQueue {
     std::set<std::string> schedules;
     uint64_t keys = 0;
+    uint64_t kept_keys = 0;
     uint64_t jobs = 0;
   };
 

@@ -58,13 +58,23 @@ bool RestoredBatch::MaySucceed() const {
 
 void RestoredBatch::Address(v1::EnqueueRequest* request) const {
   request->mutable_batch()->set_name(row_.name);
+  const bool is_default = row_.is_strict_by_default && level_ >= kLevelOfStrictBatches;
   // One that has jobs is either strict from an earlier run, or another producer's.
-  request->mutable_batch()->set_strict(row_.is_strict && found_ != Found::kOpen);
+  request->mutable_batch()->set_strict(row_.is_strict && !is_default && found_ != Found::kOpen);
+}
+
+absl::Status RestoredBatch::Adopt(const v1::JobSpec& job, Client* client) const {
+  if (!accepts_jobs()) return absl::OkStatus();
+  v1::EnqueueRequest request = Request();
+  *request.add_jobs() = job;
+  // The job's result does not matter: it has an error only if another batch has adopted it since.
+  return client->Call(&v1::Holdfast::Stub::Enqueue, request).status();
 }
 
 v1::EnqueueRequest RestoredBatch::Request() const {
   v1::EnqueueRequest request;
   request.set_queue(row_.queue);
+  request.set_per_job_results(true);
   Address(&request);
   return request;
 }

@@ -20,13 +20,15 @@
 #include "base/types.h"
 #include "client/client.h"
 #include "queue/model/batch_record.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 
 class RestoredBatch {
  public:
-  RestoredBatch(std::string key_prefix, BatchRow row)
-      : key_prefix_(std::move(key_prefix)), row_(std::move(row)) {}
+  // `level`: of the running cluster.
+  RestoredBatch(std::string key_prefix, BatchRow row, FeatureLevel level)
+      : key_prefix_(std::move(key_prefix)), row_(std::move(row)), level_(level) {}
 
   // Looks for a batch of this name in the running cluster. Call it first.
   absl::Status LookUp(Client* client);
@@ -35,6 +37,10 @@ class RestoredBatch {
   bool accepts_jobs() const { return found_ != Found::kClosed; }
   // Makes the request's jobs join it.
   void Address(v1::EnqueueRequest* request) const;
+
+  // For a job that the original had adopted, and that is restored already. Its duplicate makes the
+  // batch wait for it, while a cancel still spares it.
+  absl::Status Adopt(const v1::JobSpec& job, Client* client) const;
 
   // --- What became of one of its jobs.
   void NoteAdded() { has_added_ = true; }
@@ -65,6 +71,7 @@ class RestoredBatch {
 
   const std::string key_prefix_;
   const BatchRow row_;
+  const FeatureLevel level_;
   Found found_ = Found::kNothing;
   uint64_t buried_ = 0;
   bool has_added_ = false;

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/utf8.h"
 #include "client/duration.h"
 #include "queue/model/job.h"
 #include "queue/model/queue_options.h"
@@ -36,6 +37,7 @@ v1::JobSpec SpecOfPayload(const PayloadView& payload) {
   FillJobAttributes(payload, &spec);
   if (const Envelope envelope = ProvenanceOfSaved(payload).envelope; envelope != Envelope()) {
     FillJobEnvelope(envelope, spec.mutable_envelope());
+    spec.mutable_envelope()->clear_restore_key();
   }
   spec.set_group(std::string(payload.group));
   return spec;
@@ -94,6 +96,38 @@ void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* 
   *spec->mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
   spec->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
   spec->clear_on_repeat();
+}
+
+void MarkAsRestored(std::string_view prefix, std::string_view name, v1::JobSpec* spec) {
+  spec->mutable_restored()->set_key(std::string(prefix).append(name));
+}
+
+void SetSavedKey(std::string_view key, DedupScope scope, absl::Duration window, v1::JobSpec* spec) {
+  if (key.empty() || key.starts_with(kRestoreKeyPrefix) || !IsUtf8(key)) return;
+  spec->set_dedup_key(std::string(key));
+  const bool is_unique = scope == DedupScope::kDone || scope == DedupScope::kWaiting;
+  // A job that begins buried can hold only a key without a scope.
+  if (is_unique && !spec->buried()) {
+    return spec->set_dedup_scope(scope == DedupScope::kDone ? v1::DEDUP_SCOPE_DONE
+                                                            : v1::DEDUP_SCOPE_WAITING);
+  }
+  if (scope == DedupScope::kWindow) spec->set_dedup_scope(v1::DEDUP_SCOPE_WINDOW);
+  *spec->mutable_dedup_window() =
+      ToProto(std::clamp(window, absl::Microseconds(1), SpanOf(kDedupWindowMax)));
+}
+
+void AddWebhookIds(const PayloadView& payload, std::optional<PushReceipt> own, v1::JobSpec* spec) {
+  std::vector<PushReceipt> receipts = ProvenanceOfSaved(payload).receipts;
+  if (own.has_value() && std::ranges::count(receipts, own->queue, &PushReceipt::queue) == 0) {
+    if (receipts.size() == kPushReceiptsMax) receipts.erase(receipts.begin() + 1);
+    receipts.push_back(*own);
+  }
+  for (const PushReceipt& receipt : receipts) {
+    v1::WebhookId* const id = spec->mutable_restored()->add_webhook_ids();
+    id->set_queue(std::string(receipt.queue));
+    id->set_cluster_id(std::string(receipt.identity.cluster));
+    id->set_job_id(receipt.identity.job.value());
+  }
 }
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,7 +34,7 @@ bool MatchesAcrossClockSteps(const google::protobuf::Timestamp& time, LogTime sa
 v1::JobSpec SpecOfPayload(const PayloadView& payload);
 // The job as its queue would get it. A job that must not expire gets the longest ttl.
 v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
-// The start of the dedup keys that one round of restores gives to the jobs of a cluster's backups.
+// The start of the keys that one round of restores gives to the jobs of a cluster's backups.
 std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round);
 // The same for a job that was itself a restored copy of `first` when the backup was taken.
 std::string RestoreKeyPrefix(std::string_view cluster_id, uint32_t round, JobId first);
@@ -43,6 +44,14 @@ std::vector<JobId> IdsInRestoreKey(std::string_view cluster_id, std::string_view
 // Replaces the job's dedup key with one that keeps its round from adding it again. `name`
 // stands for the job in the cluster that was backed up.
 void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* spec);
+
+// The same in RestoredJob, which leaves the dedup key. REQUIRES: kLevelOfRestoreKeys.
+void MarkAsRestored(std::string_view prefix, std::string_view name, v1::JobSpec* spec);
+// Gives the spec the key of a stored job. `window`: what is left of it. It may be negative.
+void SetSavedKey(std::string_view key, DedupScope scope, absl::Duration window, v1::JobSpec* spec);
+// Adds the ids under which push queues have sent the job. `own` counts unless the payload has one
+// for its queue. It may be nullopt.
+void AddWebhookIds(const PayloadView& payload, std::optional<PushReceipt> own, v1::JobSpec* spec);
 
 // REQUIRES: the payload comes from DecodePayload, which has checked it.
 Provenance ProvenanceOfSaved(const PayloadView& payload);

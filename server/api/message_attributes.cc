@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "server/api/validation.h"
@@ -112,6 +113,30 @@ Violation ReadJobEnvelope(const v1::JobEnvelope& envelope, std::string* buffer,
   return nullptr;
 }
 
+Violation ReadRestoredJob(const v1::RestoredJob& restored, std::string* buffer, JobSpec* spec,
+                          PayloadView* payload) {
+  if (restored.key().empty()) return MakeViolation("restored.key", "is required");
+  if (auto violation = CheckLength("restored.key", restored.key(), kDedupKeyBytesMax)) {
+    return violation;
+  }
+  Provenance provenance = DecodeProvenance(payload->provenance).value_or(Provenance());
+  spec->restore_key = provenance.envelope.restore_key = restored.key();
+  for (const v1::WebhookId& id : restored.webhook_ids()) {
+    // The cluster's id goes into a header.
+    if (provenance.receipts.size() == kPushReceiptsMax || !IsValidQueueName(id.queue()) ||
+        id.cluster_id().size() > kReceiptClusterBytesMax ||
+        !std::ranges::all_of(id.cluster_id(), absl::ascii_isalnum)) {
+      return MakeViolation("restored.webhook_ids",
+                           "must be at most 4, each with a queue's name and a cluster's id");
+    }
+    provenance.receipts.push_back(
+        {.queue = id.queue(), .identity = {id.cluster_id(), JobId(id.job_id())}});
+  }
+  *buffer = EncodeProvenance(provenance);
+  payload->provenance = *buffer;
+  return nullptr;
+}
+
 void FillJobAttributes(const PayloadView& payload, v1::Job* out) {
   DivideJobAttributes(payload, out);
 }
@@ -124,6 +149,7 @@ void FillJobEnvelope(const Envelope& envelope, v1::JobEnvelope* out) {
   out->set_sender(std::string(envelope.sender));
   out->set_trace_header(std::string(envelope.trace_header));
   out->set_dedup_id(std::string(envelope.dedup_id));
+  out->set_restore_key(std::string(envelope.restore_key));
 }
 
 }  // namespace holdfast

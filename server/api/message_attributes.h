@@ -9,6 +9,7 @@
 #include <string>
 
 #include "proto/holdfast/v1/job.pb.h"
+#include "queue/model/job_spec.h"
 #include "server/api/failure.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -18,6 +19,10 @@ namespace holdfast {
 Violation ReadJobAttributes(const v1::JobSpec& job, size_t body_bytes_max, PayloadView* payload);
 // Sets the payload's provenance, which then points into `buffer`.
 Violation ReadJobEnvelope(const v1::JobEnvelope& envelope, std::string* buffer,
+                          PayloadView* payload);
+// Sets the restore key, and adds to the provenance of ReadJobEnvelope, which may be empty. `spec`
+// and `payload` then point into `restored` and `buffer`.
+Violation ReadRestoredJob(const v1::RestoredJob& restored, std::string* buffer, JobSpec* spec,
                           PayloadView* payload);
 
 // Divides them between the two fields, as Job.typed_attributes describes.

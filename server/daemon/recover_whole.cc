@@ -96,7 +96,8 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
     const ShardAdvance advance = {.shard = shard,
                                   .shards = node.identity().cluster.shards,
                                   .self = node.replica(),
-                                  .steps = steps - done};
+                                  .steps = steps - done,
+                                  .former_cluster_id = node.identity().cluster.cluster_id};
     const absl::StatusOr<AdvanceResult> result = AdvanceShard(advance, node.stores());
     if (result.ok() && !result->damage.ok()) unreadable[shard] = *result;
     const absl::Status& status = result.status();

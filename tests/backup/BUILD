@@ -93,6 +93,22 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "keys_test",
+    size = "medium",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
+    ],
+    main = "keys_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "workflow_test",
     size = "large",
     srcs = [

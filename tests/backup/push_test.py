@@ -77,6 +77,7 @@ class PushBackups(unittest.TestCase):
         self.source, self.saved = node, self.settings(node)
 
         headers = dict(self.receiver.requests)["/later"]
+        self.webhook_id = headers["webhook-id"]
         node.cli("push", "ack", headers["Holdfast-Ack"], "--subscriber",
                  headers["Holdfast-Subscriber"])
         self.assertEqual(self.states(node, self.job), ["done", "done"])
@@ -105,6 +106,32 @@ class PushBackups(unittest.TestCase):
 
         node, warning = self.restore("resumed", self.backup, "--resume-pushing")
         self.assertEqual((node.answer("queue get q")["paused"], warning), (False, ""))
+
+    def test_restores_and_a_recovery_keep_the_webhook_id_of_old_jobs_only(self) -> None:
+        """Each gave the job a new id, so receivers did its work again."""
+        def push_ids(node: FeatureNode, *bodies: str) -> list[str]:
+            """Replaces the subscribers, and returns what the new one gets, in the jobs' order."""
+            self.receiver.requests.clear()
+            node.text(f"queue set q --push {self.receiver.url}/new --yes "
+                      "--accept subscriber_removed")
+            for body in bodies:
+                node.text(f"enqueue q {body}")
+            node.text("resume q")
+            wait_until(lambda: len(self.receiver.requests) == 1 + len(bodies))
+            return sorted((each["webhook-id"] for _, each in self.receiver.requests),
+                          key=lambda text: int(text.rpartition("_")[2]))
+
+        first, _ = self.restore("first", self.backup)
+        first.text(f"backup create {self.folder}/second")
+        first.stop()
+        run(HOLDFAST, "cluster", "recover", "--unsafe", "--data-dir", first.data)
+        second, _ = self.restore("restored-twice", self.folder / "second")
+        self.source.text("queue delete q")
+        self.source.text(f"backup restore {self.folder}/second --queue q")
+        for node in first.start().wait_ready(), second, self.source:
+            old, new = push_ids(node, "new")
+            self.assertEqual(old, self.webhook_id)
+            self.assertEqual(new.split("_")[1] == old.split("_")[1], node is self.source)
 
     def test_a_restore_by_queue_brings_the_settings_but_no_statuses(self) -> None:
         command = ("backup", "restore", self.backup, "--queue", "q")

@@ -86,6 +86,7 @@ def read_job_fields() -> list[JobField]:
     """The rows, in the order of the message. Raises TableError."""
     rows = tomllib.loads(TABLE.read_text(encoding="utf-8"))
     types = read_messages(read_code([pathlib.Path("proto/holdfast/v1/job.proto")]))["JobSpec"]
+    del types["restored"]  # only `backup restore` sets it, so no library offers it
     if list(rows) != list(types):
         raise TableError(f"{TABLE} must have the fields of JobSpec in order: {', '.join(types)}")
     return [_field(name, row, types[name]) for name, row in rows.items()]

@@ -33,8 +33,14 @@ bool HasInheritedTtlMark(std::string_view payload) {
   return view.ok() && MarksInheritedTtl(view->provenance);
 }
 
+std::string_view RestoreKeyOf(const PayloadView& payload) {
+  const std::string_view key =
+      DecodeProvenance(payload.provenance).value_or(Provenance()).envelope.restore_key;
+  return key.empty() ? payload.dedup_key : key;
+}
+
 bool MayHaveInheritedTtl(const PayloadView& payload) {
-  return MarksInheritedTtl(payload.provenance) || IsKeyOfRestoredJob(payload.dedup_key);
+  return MarksInheritedTtl(payload.provenance) || IsKeyOfRestoredJob(RestoreKeyOf(payload));
 }
 
 }  // namespace holdfast

@@ -2,7 +2,7 @@
 // Job::has_own_ttl. The payload shows whether that ttl may be *inherited* from a queue.
 //
 // A move marks the encoded provenance. The mark describes one arrival, so DecodeProvenance drops
-// it. A restore uses the public API, and is recognized only by its dedup key.
+// it. A restore uses the public API, and is recognized only by RestoreKeyOf.
 //
 // Thread-safety: functions without state.
 
@@ -24,6 +24,10 @@ inline constexpr char kRestoreKeyPrefix[] = "backup:";  // then the cluster, ':'
 void MarkInheritedTtl(std::string* provenance);
 // `payload` is encoded.
 bool HasInheritedTtlMark(std::string_view payload);
+
+// The key under which a restore may have added the job. Below kLevelOfRestoreKeys, it took the
+// place of the dedup key.
+std::string_view RestoreKeyOf(const PayloadView& payload);
 
 // True if the payload has the mark, or comes from a restore.
 bool MayHaveInheritedTtl(const PayloadView& payload);

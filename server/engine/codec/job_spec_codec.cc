@@ -23,7 +23,8 @@ enum JobFlag : uint8_t {
   kHasDedupKey = 16,
   kHasMore = 32,
   kNamesGroup = 64,
-  kAllJobFlags = 127,
+  kHasRestoreKey = 128,
+  kAllJobFlags = 255,
 };
 // In a second byte, where the first says so.
 enum MoreJobFlag : uint8_t {
@@ -97,6 +98,8 @@ bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload) {
                   ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
                   ((flags & kHasMore) == 0 || ReadMore(in, job)) &&
                   ((flags & kNamesGroup) == 0 || (in->Bytes(&job->group) && !job->group.empty())) &&
+                  ((flags & kHasRestoreKey) == 0 ||
+                   (in->Bytes(&job->restore_key) && !job->restore_key.empty())) &&
                   Read(in, &job->payload_size_bytes) && in->Fixed64(&job->payload_digest) &&
                   in->Skip(job->payload_size_bytes, payload);
   if (ok && job->dedup_scope == DedupScope::kNaming) job->content_digest = ContentDigest(*payload);
@@ -122,8 +125,9 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {
   if (!spec.dedup_key.empty()) flags |= kHasDedupKey;
   if (more != 0) flags |= kHasMore;
   if (!spec.group.empty()) flags |= kNamesGroup;
+  if (!spec.restore_key.empty()) flags |= kHasRestoreKey;
   head[0] = static_cast<char>(flags);
-  if ((flags & (kHasDedupKey | kHasMore | kNamesGroup)) == 0) {
+  if ((flags & (kHasDedupKey | kHasMore | kNamesGroup | kHasRestoreKey)) == 0) {
     p = WriteVarint(p, payload_size);
     out->append(head, static_cast<size_t>(p - head));
   } else {
@@ -131,6 +135,7 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {
     if (!spec.dedup_key.empty()) PutBytes(out, spec.dedup_key);
     if (more != 0) PutMore(out, more, spec);
     if (!spec.group.empty()) PutBytes(out, spec.group);
+    if (!spec.restore_key.empty()) PutBytes(out, spec.restore_key);
     PutVarint(out, payload_size);
   }
 }

@@ -20,6 +20,7 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size);
 bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload);
 
 inline FeatureLevel LevelOfJobSpec(const JobSpec& spec) {
+  if (!spec.restore_key.empty()) return kLevelOfRestoreKeys;
   if (spec.dedup_scope == DedupScope::kNaming) return kLevelOfNamingKeys;
   // Generated from queue/model/job_fields.toml (levels). Do not edit.
   if (!spec.group.empty()) return kLevelOfGroups;

@@ -82,6 +82,7 @@ struct Envelope {
   std::string_view trace_header = {};  // at most kTraceHeaderBytesMax
   // As the client gave it, if the dedup key is derived from it. At most kDedupKeyBytesMax.
   std::string_view dedup_id = {};
+  std::string_view restore_key = {};  // a copy of JobSpec::restore_key
 
   bool operator==(const Envelope&) const = default;
 };

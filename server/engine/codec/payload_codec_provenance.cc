@@ -96,6 +96,10 @@ bool ReadEnvelope(ByteReader* in, Envelope* envelope) {
          envelope->dedup_id.size() <= kDedupKeyBytesMax;
 }
 
+bool ReadRestoreKey(ByteReader* in, std::string_view* key) {
+  return in->Bytes(key) && !key->empty() && key->size() <= kDedupKeyBytesMax;
+}
+
 void PutPushReceipts(std::string* out, const std::vector<PushReceipt>& receipts) {
   PutVarint(out, receipts.size());
   for (const PushReceipt& receipt : receipts) {
@@ -137,6 +141,8 @@ std::string EncodeProvenance(const Provenance& provenance) {
   if ((parts & kProvenanceHasPredecessor) != 0) field_codec::Put(&out, provenance.predecessor);
   if ((parts & kProvenanceHasStep) != 0) PutBytes(&out, provenance.step);
   if ((parts & kProvenanceHasReceipts) != 0) PutPushReceipts(&out, provenance.receipts);
+  // No flag is left for it, so it is whatever follows the other parts.
+  if (!provenance.envelope.restore_key.empty()) PutBytes(&out, provenance.envelope.restore_key);
   return out;
 }
 
@@ -156,7 +162,8 @@ absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes) {
        field_codec::Read(&in, &provenance.predecessor)) &&
       ((parts & kProvenanceHasStep) == 0 ||
        (in.Bytes(&provenance.step) && provenance.step.size() <= kStepNameBytesMax)) &&
-      ((parts & kProvenanceHasReceipts) == 0 || ReadPushReceipts(&in, &provenance.receipts));
+      ((parts & kProvenanceHasReceipts) == 0 || ReadPushReceipts(&in, &provenance.receipts)) &&
+      (in.Done() || ReadRestoreKey(&in, &provenance.envelope.restore_key));
   if (ok && (parts & ~kProvenanceInheritsTtl) == PartsOfProvenance(provenance) && in.Done())
     return provenance;
   return absl::DataLossError("provenance of " + std::to_string(bytes.size()) +

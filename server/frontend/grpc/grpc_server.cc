@@ -124,6 +124,7 @@ v1::NodeInfo GrpcServer::Info() const {
   info.set_node_id(engine.node.value());
   info.set_version(kVersion);
   info.set_shards(engine.shards);
+  info.set_feature_level(engine.level.value());
   const int64_t micros = absl::ToUnixMicros(started_);
   info.mutable_start_time()->set_seconds(micros / 1'000'000);
   info.mutable_start_time()->set_nanos(static_cast<int32_t>(micros % 1'000'000 * 1000));

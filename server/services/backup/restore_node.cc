@@ -151,7 +151,8 @@ absl::StatusOr<RestoredNode> RestoreState(const NodeRestoreOptions& options,
       {.shards = identity.cluster.shards,
        .advance = options.generation * kRestoreStep,
        .configuration = options.founders.empty() ? raft::EncodeConfiguration(alone) : "",
-       .pushes = options.pushes},
+       .pushes = options.pushes,
+       .former_cluster_id = reader->header().cluster_id()},
       store.get());
   std::vector<ShardId> shards = FirstShards(identity.cluster.shards);
   std::erase_if(shards, [&](ShardId shard) {

@@ -39,8 +39,9 @@ class ShardEdit {
   absl::Status EndLeases(LeaseToken floor, LogTime now);
 
   absl::Status Flush();
-  // Also stores the counters, drops the old cluster's rows, and restarts the log.
-  absl::Status FlushAdvanced(const GlobalsRow& globals, LogStore* log);
+  // Also stores the counters, drops the old cluster's rows, and restarts the log. `next_sequence`:
+  // the counter of ids before its advance.
+  absl::Status FlushAdvanced(GlobalsRow globals, uint64_t next_sequence, LogStore* log);
 
  private:
   using RowVisit = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
@@ -176,7 +177,7 @@ absl::Status ShardEdit::Flush() {
                [&](const SmallRowKey& key, const SmallRow& row) { machine.Restore(key, row); });
 }
 
-absl::Status ShardEdit::FlushAdvanced(const GlobalsRow& globals, LogStore* log) {
+absl::Status ShardEdit::FlushAdvanced(GlobalsRow globals, uint64_t next_sequence, LogStore* log) {
   // The new state is at an index that the log lacks. After a crash, the start resets the log.
   raft::Configuration alone;
   alone.voters = {advance_.self};
@@ -190,6 +191,9 @@ absl::Status ShardEdit::FlushAdvanced(const GlobalsRow& globals, LogStore* log) 
     batch_.Put(Table::kMeta, SmallRowKeyBytes(shard_, key), EncodeSmallRow(row));
     machine.Restore(key, row);
   };
+  const auto former = DrawFormerClusterRow(advance_.former_cluster_id, renewer_.queues(),
+                                           JobId(next_sequence * advance_.shards), &globals);
+  if (former.has_value()) put(former->first, former->second);
   put(GlobalsKey(), globals);
   const auto renew = [&](const SmallRowKey& key, const SmallRow& row) {
     const bool is_about_leases =
@@ -252,7 +256,7 @@ absl::StatusOr<AdvanceResult> AdvanceShard(const ShardAdvance& advance,
     result.damage.Update(ended);
     ASSIGN_OR_RETURN(edit, ShardEdit::Begin(advance, node.state));
   }
-  RETURN_IF_ERROR(edit.FlushAdvanced(globals, node.log));
+  RETURN_IF_ERROR(edit.FlushAdvanced(globals, globals.next_sequence - skipped, node.log));
   return result;
 }
 

@@ -14,6 +14,7 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_ADVANCE_H_
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -27,8 +28,9 @@ struct ShardAdvance {
   ShardId shard = {};
   uint32_t shards = 0;
   ReplicaId self = {};
-  uint64_t steps = 1;                 // of kRestoreStep
-  uint64_t jobs_per_flush = 250'000;  // below kLevelOfTokenFloors
+  uint64_t steps = 1;                  // of kRestoreStep
+  uint64_t jobs_per_flush = 250'000;   // below kLevelOfTokenFloors
+  std::string former_cluster_id = {};  // empty if the cluster keeps its id
 };
 
 // One bad sector must not cost the last copy of all other jobs, so the ids advance despite damage.

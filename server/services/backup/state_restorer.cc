@@ -13,6 +13,7 @@
 #include "queue/model/feature_level.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/cluster/placement/placement_table.h"
+#include "server/engine/codec/former_clusters.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
@@ -64,6 +65,15 @@ absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, u
 LeaseToken TokenFloorAt(uint64_t next_sequence) {
   const uint64_t grain = MutantIs(Mutant::kFloorInWholeSteps) ? kRestoreStep : kTokenFloorGrain;
   return LeaseToken(next_sequence - next_sequence % grain);
+}
+
+std::optional<std::pair<CatalogKey, CatalogRow>> DrawFormerClusterRow(
+    const std::string& cluster_id, const std::map<QueueId, QueueRecord>& queues, JobId end,
+    GlobalsRow* globals) {
+  const auto pushes = [](const auto& queue) { return queue.second.push != nullptr; };
+  if (cluster_id.empty() || std::ranges::none_of(queues, pushes)) return std::nullopt;
+  return std::pair(CatalogKey{FormerClusterKey(end)},
+                   CatalogRow{.version = ++globals->last_version, .value = cluster_id});
 }
 
 bool EndsWithCluster(const SmallRowKey& key, const SmallRow& row) {
@@ -170,12 +180,19 @@ void StateRestorer::PauseIfPushing(QueueRecord* queue) {
 absl::Status StateRestorer::EndShard() {
   const std::optional<ClusterRecordRow>& record = options_.cluster_record;
   const RowVersions versions = record.has_value() ? RowVersions::kAdvance : RowVersions::kStay;
+  const auto former =
+      DrawFormerClusterRow(options_.former_cluster_id, renewer_.queues(),
+                           JobId(globals_.next_sequence * options_.shards), &globals_);
   ASSIGN_OR_RETURN(globals_,
                    AdvancedCounters(globals_, shard_, options_.shards, versions, advance_));
   globals_.token_floor = LeaseToken();
   for (auto& [id, queue] : renewer_.queues()) PauseIfPushing(&queue);
   StateBatch changes = renewer_.TakeChanges();
   changes.Put(Table::kMeta, SmallRowKeyBytes(shard_, GlobalsKey()), EncodeSmallRow(globals_));
+  if (former.has_value()) {
+    changes.Put(Table::kMeta, SmallRowKeyBytes(shard_, former->first),
+                EncodeSmallRow(former->second));
+  }
   if (shard_ == ShardId(0) && record.has_value() && record->version > 0) {
     changes.Put(Table::kMeta, SmallRowKeyBytes(shard_, ClusterRecordKey()),
                 EncodeSmallRow(*record));

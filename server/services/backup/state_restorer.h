@@ -14,6 +14,7 @@
 //                                         was under way is repeated under its old number
 //   lanes that are held                   stay so, with their fence, until the hold runs out
 //   push queues with URLs                 paused, if the options say so. Statuses stay
+//   the old cluster's id                  noted, so that its jobs keep their webhook-id
 //   workflows                             continue, because ids and the number of shards stay
 //   every other row                       copied unchanged, whether this class knows it or not
 //
@@ -24,6 +25,7 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -59,6 +61,12 @@ absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, u
 // Ids and tokens have always advanced together, so no job has to be read (ADR 45).
 LeaseToken TokenFloorAt(uint64_t next_sequence);
 
+// The row that lets the jobs before `end` keep their webhook-id (former_clusters.h), with a version
+// from `globals`. nullopt without a push queue or a `cluster_id`.
+std::optional<std::pair<CatalogKey, CatalogRow>> DrawFormerClusterRow(
+    const std::string& cluster_id, const std::map<QueueId, QueueRecord>& queues, JobId end,
+    GlobalsRow* globals);
+
 // True of holders, lost nodes, sessions, answers that granted jobs, and the placement table.
 bool EndsWithCluster(const SmallRowKey& key, const SmallRow& row);
 
@@ -77,6 +85,7 @@ class StateRestorer final : public BackupVisitor {
     // If not 0, it replaces `advance` by kRestoreStep for each generation from the source's to
     // this.
     uint32_t generation = 0;
+    std::string former_cluster_id = {};  // empty if the cluster keeps its id
   };
   StateRestorer(Options options, StateStore* store) : options_(std::move(options)), store_(store) {}
 

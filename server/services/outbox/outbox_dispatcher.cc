@@ -25,6 +25,7 @@
 #include "queue/travel_queries.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/former_clusters.h"
 #include "server/engine/codec/step_codec.h"
 #include "server/services/outbox/arrivals.h"
 #include "server/services/outbox/kept_steps.h"
@@ -142,13 +143,15 @@ struct OutboxDispatcher::Transfer {
   std::optional<EarlierPushes> PushesOf(const LaneEnds& lane, const JobView& view) const {
     if (view.job.travel == Travel::kFollowUp) return std::nullopt;
     if (machine->level() < kLevelOfPushReceipts) return std::nullopt;
+    const std::string_view cluster =
+        ClusterOfJob(machine->catalog().rows(), view.job.id, cluster_id);
     if (view.note.has_value() && !view.note->statuses.empty()) {
-      return EarlierPushes{.cluster = cluster_id, .statuses = view.note->statuses};
+      return EarlierPushes{.cluster = cluster, .statuses = view.note->statuses};
     }
     // A receiver may know the job's id although no response was logged.
     const QueueRecord* const source = machine->FindQueue(lane.source);
     if (source == nullptr || source->push == nullptr) return std::nullopt;
-    return EarlierPushes{.cluster = cluster_id};
+    return EarlierPushes{.cluster = cluster};
   }
 
   absl::Status PackJob(const LaneEnds& lane, LogTime now, JobView* view, Arrival* arrival) {

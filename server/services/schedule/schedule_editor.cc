@@ -80,11 +80,12 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
   void Draft(const ScheduleResult& read) {
     if (!read.status.ok()) return done_({.failure = FailureOf(read.status)});
     const ScheduleRow old = read.schedules.empty() ? ScheduleRow() : read.schedules[0].row;
-    edited_ = {.schedule = {edit_.key, old}, .created = read.schedules.empty()};
+    edited_ = {
+        .schedule = {edit_.key, old}, .created = read.schedules.empty(), .old_spec = old.spec};
     ScheduleRow& row = edited_.schedule.row;
     edited_.failure =
         ApplyScheduleEdit(edit_, old, {read.now, engine_->Info().wall_shift.Now()}, &row);
-    if (edited_.failure.has_value() || edit_.review == nullptr) return Write(old);
+    if (edited_.failure.has_value() || edit_.review == nullptr || row == old) return Write(old);
     edit_.review(edited_, [self = shared_from_this(), old](std::optional<Failure> failure) {
       self->edited_.failure = std::move(failure);
       self->Write(old);

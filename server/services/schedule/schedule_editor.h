@@ -27,7 +27,7 @@ struct ScheduleEdit {
   Kind kind;
   ScheduleKey key;
   std::string spec = {};  // for kPut
-  // Sees each valid draft before it is written, even an unchanged one. A failure ends the edit.
+  // Sees each valid draft before it is written, unless it changes nothing. A failure ends the edit.
   std::function<void(const EditedSchedule&, ScheduleVerdict)> review = nullptr;
 };
 
@@ -35,6 +35,7 @@ struct EditedSchedule {
   std::optional<Failure> failure = std::nullopt;
   ScheduleView schedule = {};
   bool created = false;
+  std::string old_spec = {};  // empty if it is created
 };
 using ScheduleEditDone = std::function<void(const EditedSchedule&)>;
 

@@ -55,26 +55,35 @@ void FindNamesakes(NodeEngine* node, const std::string& name,
 void ScheduleReview::Run(const EditedSchedule& draft, ScheduleVerdict done) {
   draft_ = draft;
   done_ = std::move(done);
-  warnings_ = CallWarnings(call_);
+  warnings_ = CallWarnings(call_, engine_->Info().level);
   spec_ = *DecodeScheduleSpec(draft_.schedule.row.spec);  // the editor has checked it
   const std::string& queue = draft_.schedule.key.queue;
-  AddSettingWarnings(TimingWarnings(spec_), queue, &warnings_);
-  // The editor has just read from this shard, so a second read barrier would add little.
-  AskForWarning(engine_, call_, QueueQuery{.queue = queue, .stale = true},
-                [self = shared_from_this()](const QueryResult& read) { self->OnQueue(read); });
+  const bool is_needed =
+      MayGuardScheduledJob(spec_.job, queue) && engine_->Info().level >= kLevelOfGuards;
+  // The editor has just read from this shard, so a second read barrier adds little to a warning.
+  Read(QueueQuery{.queue = queue, .stale = !is_needed}, is_needed, &ScheduleReview::OnQueue);
+}
+
+void ScheduleReview::Read(Query query, bool is_needed,
+                          void (ScheduleReview::*next)(const QueryResult&)) {
+  auto done = [self = shared_from_this(), is_needed, next](const QueryResult& read) {
+    if (!is_needed || read.status.ok()) return ((*self).*next)(read);
+    std::exchange(self->done_, nullptr)(FailureOf(read.status));
+  };
+  if (is_needed) return engine_->Ask(std::move(query), std::move(done));
+  AskForWarning(engine_, call_, std::move(query), std::move(done));
 }
 
 void ScheduleReview::OnQueue(const QueryResult& read) {
   const ScheduleKey& key = draft_.schedule.key;
   const QueueOptions options = read.queues.empty() ? QueueOptions() : read.queues.front().options;
-  AddSettingWarnings(ScheduledJobWarnings(spec_.job, options), key.queue, &warnings_);
+  const absl::StatusOr<ScheduleSpec> old = DecodeScheduleSpec(draft_.old_spec);
+  AddScheduleWarnings(ScheduleChangeWarnings(old.ok() ? &*old : nullptr, spec_, key.queue, options),
+                      key.queue, &warnings_);
   if (!draft_.created) return End();
-  if (!auth::CallerOf(call_).May(auth::Permission::kInspect, key.queue)) {
-    return OnNeighbours(QueryResult());
-  }
   // Linearizable, because a replica may still have a schedule that the caller has just deleted.
-  AskForWarning(engine_, call_, ScheduleListQuery{.queue = key.queue, .limit = kTwinCandidatesMax},
-                [self = shared_from_this()](const QueryResult& page) { self->OnNeighbours(page); });
+  Read(ScheduleListQuery{.queue = key.queue, .limit = kTwinCandidatesMax},
+       warnings_.Rejects(kWarnScheduleHasTwin), &ScheduleReview::OnNeighbours);
 }
 
 void ScheduleReview::OnNeighbours(const QueryResult& read) {
@@ -83,8 +92,10 @@ void ScheduleReview::OnNeighbours(const QueryResult& read) {
     if (each.key.name == key.name || each.row.next == LogTime::Never()) continue;
     const absl::StatusOr<ScheduleSpec> other = DecodeScheduleSpec(each.row.spec);
     if (!other.ok() || !AreTwinSchedules(spec_, *other)) continue;
-    warnings_.Add(kWarnScheduleHasTwin, key.queue,
-                  absl::StrCat("The queue already has the schedule ", each.key.name, "."));
+    const bool may_read = auth::CallerOf(call_).May(auth::Permission::kInspect, key.queue);
+    warnings_.Add(
+        kWarnScheduleHasTwin, key.queue,
+        may_read ? absl::StrCat("The queue already has the schedule ", each.key.name, ".") : "");
     break;
   }
   FindNamesakes(node_, key.name, [self = shared_from_this()](std::vector<std::string> queues) {

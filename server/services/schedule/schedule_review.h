@@ -1,4 +1,5 @@
-// Finds the warnings of one PutSchedule, between the editor's read and its write.
+// Finds the warnings and guards of one PutSchedule, between the editor's read and its write. If a
+// read fails that a guard depends on, the call fails too.
 //
 // A new schedule counts as a forgotten move if exactly one other queue that the caller may inspect
 // has its name, with the same job, and the queues are not siblings. The search covers this node's
@@ -31,12 +32,14 @@ class ScheduleReview : public std::enable_shared_from_this<ScheduleReview> {
   ScheduleReview(NodeEngine* node, Engine* engine, const rpc::Call* call)
       : node_(node), engine_(engine), call_(call) {}
 
-  // As ScheduleEdit::review. `done` gets WARNING_REJECTED or nothing.
+  // As ScheduleEdit::review. `done` gets WARNING_REJECTED, the error of a read, or nothing.
   void Run(const EditedSchedule& draft, ScheduleVerdict done);
   // Those of the last run.
   const CallWarnings& warnings() const { return warnings_; }
 
  private:
+  // Calls `next` unless the read fails and `is_needed`.
+  void Read(Query query, bool is_needed, void (ScheduleReview::*next)(const QueryResult&));
   void OnQueue(const QueryResult& read);
   void OnNeighbours(const QueryResult& read);
   void OnNamesakes(std::vector<std::string> queues);

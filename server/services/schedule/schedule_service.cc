@@ -192,38 +192,67 @@ class ScheduleService final : public rpc::Service {
            const auto& [key, row] = found.schedules[0];
            const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
            if (!spec.ok()) return FinishScheduleCall(call, spec.status());
-           // On the same clock as the schedule's ticks.
-           const ScheduledJob job(*spec, key.name,
-                                  spec->cron.empty() ? found.now : found.now + Shift());
-           EnqueueEncoder command(identity, key.queue, job.payload().size());
-           command.Reject(RejectionsOf(call));
-           command.AddEncoded(job.spec(), job.payload());
-           auth::EngineOf(call, engine_)
-               ->Enqueue(
-                   key.queue, std::move(command),
-                   [call, response](const ExecuteResult& result) {
-                     FinishRun(call, result, response);
-                   },
-                   kNoClient);
+           const auto run = [this, call, identity, response, found] {
+             EnqueueRun(call, identity, found, response);
+           };
+           if (!MayGuardScheduledJob(spec->job, key.queue)) return run();
+           GuardRun(call, found.schedules[0], run);
          });
+  }
+
+  // A run meets the guards of an enqueue. Its command cannot carry them, because a guarded enqueue
+  // compares the content of its retries, and a run's payload has the time of the call.
+  void GuardRun(rpc::Call* call, const ScheduleView& view, std::function<void()> run) {
+    const auto judge = [this, call, view, run = std::move(run)](const QueueResult& read) {
+      if (!read.status.ok()) return FinishScheduleCall(call, read.status);
+      const QueueOptions options = read.queues.empty() ? QueueOptions() : read.queues[0].options;
+      CallWarnings guards(call, engine_->Info().level);
+      SettingWarnings found =
+          ScheduledJobWarnings(DecodeScheduleSpec(view.row.spec)->job, view.key.queue, options);
+      std::erase_if(found, [&](const SettingWarning& each) { return !guards.Guards(*each.kind); });
+      AddScheduleWarnings(found, view.key.queue, &guards);
+      if (const auto rejection = guards.Rejection()) return call->Finish(rejection->ToGrpc());
+      run();
+    };
+    engine_->Ask(QueueQuery{view.key.queue}, judge);
+  }
+
+  // REQUIRES: the schedule's definition can be decoded.
+  void EnqueueRun(rpc::Call* call, const RequestIdentity& identity, const ScheduleResult& found,
+                  sv1::RunScheduleResponse* response) {
+    const auto& [key, row] = found.schedules[0];
+    const ScheduleSpec spec = *DecodeScheduleSpec(row.spec);
+    // On the same clock as the schedule's ticks.
+    const ScheduledJob job(spec, key.name, spec.cron.empty() ? found.now : found.now + Shift());
+    EnqueueEncoder command(identity, key.queue, job.payload().size());
+    Rejections rejects = RejectionsOf(call);
+    rejects.is_whole = true;  // so that the request id does not remember a refusal
+    command.Reject(rejects);
+    command.AddEncoded(job.spec(), job.payload());
+    auth::EngineOf(call, engine_)
+        ->Enqueue(
+            key.queue, std::move(command),
+            [call, response](const ExecuteResult& result) { FinishRun(call, result, response); },
+            kNoClient);
   }
 
   static void FinishRun(rpc::Call* call, const ExecuteResult& result,
                         sv1::RunScheduleResponse* response) {
-    if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
+    if (auto failure = WholeFailure(result, 1)) {
+      // A full queue fails the run at once, as it does an enqueue.
+      if (result.status.ok()) failure->retry_after = {};
+      return call->Finish(failure->ToGrpc());
+    }
     const ItemOutcome& item = result.outcome.items[0];
     if (item.code != OutcomeCode::kOk) {
       Failure failure = ItemFailure(result.outcome, item);
-      // Clients would retry under the same request id, which only replays this refusal.
+      // Below kLevelOfGuards, a retry under the same request id would only replay this refusal.
       failure.retry_after = {};
       return call->Finish(failure.ToGrpc());
     }
     response->set_job_id(item.job.value());
     response->set_skipped(item.deduplicated);
-    // The payload has the time of the call, so a retry would look like a reused request id.
-    if (!result.outcome.replayed) {
-      FillWarnings(result.outcome.warnings, response->mutable_warnings());
-    }
+    FillWarnings(result.outcome.warnings, response->mutable_warnings());
     call->Finish(grpc::Status::OK);
   }
 
@@ -248,7 +277,7 @@ class ScheduleService final : public rpc::Service {
               request->count() == 0 ? kTicksShownByDefault : request->count(), shift,
               response->mutable_ticks());
     if (response->ticks().empty()) return call->Finish(NeverTicksFailure().ToGrpc());
-    CallWarnings warnings(call);
+    CallWarnings warnings(call, kFirstLevel);  // a preview changes nothing, so it has no guards
     AddSettingWarnings(TimingWarnings(spec), "", &warnings);
     if (const auto rejection = warnings.Rejection()) return call->Finish(rejection->ToGrpc());
     warnings.Report(response->mutable_warnings());

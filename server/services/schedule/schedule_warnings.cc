@@ -12,11 +12,18 @@
 #include "absl/time/time.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/command_warning.h"
+#include "server/api/call_warnings.h"
 #include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/timetable.h"
 
 namespace holdfast {
 namespace {
+
+constexpr WarningKind kGuardJobWithoutGroup = [] {
+  WarningKind kind = kWarnJobWithoutGroup;
+  kind.is_guard = true;
+  return kind;
+}();
 
 std::string ScheduleSpanText(LogDuration span) {
   return absl::FormatDuration(absl::Microseconds(span.micros()));
@@ -40,7 +47,12 @@ SettingWarnings TimingWarnings(const ScheduleSpec& spec) {
   return {{&kWarnCronWeekdayNumbers, absl::StrCat("In Quartz, these weekdays are ", *days, ".")}};
 }
 
-SettingWarnings ScheduledJobWarnings(const JobSpec& job, const QueueOptions& options) {
+bool MayGuardScheduledJob(const JobSpec& job, std::string_view queue) {
+  return FirstWaitOf(job).delay != LogDuration() || (job.group.empty() && queue.ends_with(".fifo"));
+}
+
+SettingWarnings ScheduledJobWarnings(const JobSpec& job, std::string_view queue,
+                                     const QueueOptions& options) {
   SettingWarnings found;
   if (FirstWaitOf(job).OutlastsTtl(options.ttl)) {
     const LogDuration ttl = job.ttl == LogDuration() ? options.ttl : job.ttl;
@@ -48,8 +60,34 @@ SettingWarnings ScheduledJobWarnings(const JobSpec& job, const QueueOptions& opt
                      absl::StrCat("The schedule's job has a delay of ", ScheduleSpanText(job.delay),
                                   " and a ttl of ", ScheduleSpanText(ttl), ".")});
   }
-  if (job.group.empty() && IsOrdered(options)) found.push_back({.kind = &kWarnJobWithoutGroup});
+  if (job.group.empty() && IsOrdered(options)) {
+    const bool is_guard = RequiresGroups(queue, options);
+    found.push_back({.kind = is_guard ? &kGuardJobWithoutGroup : &kWarnJobWithoutGroup});
+  }
   return found;
+}
+
+SettingWarnings ScheduleChangeWarnings(const ScheduleSpec* old, const ScheduleSpec& spec,
+                                       std::string_view queue, const QueueOptions& options) {
+  SettingWarnings found;
+  if (old == nullptr || old->cron != spec.cron) found = TimingWarnings(spec);
+  const SettingWarnings known =
+      old == nullptr ? SettingWarnings() : ScheduledJobWarnings(old->job, queue, options);
+  for (const SettingWarning& each : ScheduledJobWarnings(spec.job, queue, options)) {
+    const bool is_known = std::ranges::count(known, each.kind, &SettingWarning::kind) > 0;
+    if (!is_known || !each.kind->is_guard) found.push_back(each);
+  }
+  return found;
+}
+
+void AddScheduleWarnings(const SettingWarnings& found, std::string_view queue, CallWarnings* out) {
+  for (const SettingWarning& each : found) {
+    if (each.kind == &kGuardJobWithoutGroup) {
+      out->AddGuard(kWarnJobWithoutGroup, queue, each.detail);
+    } else {
+      out->Add(*each.kind, queue, each.detail);
+    }
+  }
 }
 
 bool AreSiblingQueues(const std::string& one, const std::string& other) {
