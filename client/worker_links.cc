@@ -71,6 +71,7 @@ void Worker::Connect(MonotonicTime now) {
   v1::Subscribe subscribe;
   for (const std::string& queue : options_.queues) subscribe.add_queues(queue);
   *subscribe.mutable_worker() = DescribeThisWorker(options_.name);
+  subscribe.set_returns_lost_jobs(true);
   subscribe.set_reports_leases(true);
   // A broken connection must not hand a job that is being worked on to another worker.
   subscribe.set_on_disconnect(v1::ON_DISCONNECT_EXPIRE);

@@ -65,8 +65,12 @@ bool CallWarnings::Rejects(const WarningKind& kind) const {
                           !ListsWarning(accepted_codes_, kind));
 }
 
+bool CallWarnings::Accepts(const WarningKind& kind) const {
+  return ListsWarning(accepted_codes_, kind);
+}
+
 bool CallWarnings::IsUnaccepted(const WarningKind& kind) const {
-  return has_guards_ && !ListsWarning(accepted_codes_, kind);
+  return has_guards_ && !Accepts(kind);
 }
 
 std::optional<Failure> CallWarnings::Rejection() const {

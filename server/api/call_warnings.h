@@ -46,6 +46,8 @@ class CallWarnings {
 
   // True if Add would reject the call. Its check must then fail closed.
   bool Rejects(const WarningKind& kind) const;
+  // True if the client has accepted or silenced the code.
+  bool Accepts(const WarningKind& kind) const;
   // True if the code is a guard that applies to this call.
   bool Guards(const WarningKind& kind) const { return kind.is_guard && IsUnaccepted(kind); }
 

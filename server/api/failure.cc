@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
+#include "base/warnings/warning_table.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "server/engine/warning_log.h"
 
@@ -36,6 +37,21 @@ Failure ReusedRequestId(const std::string& use) {
 }
 
 std::string Items(size_t count) { return absl::StrCat(count, count == 1 ? " item" : " items"); }
+
+// `first`: the first job that the id has added, or 0.
+Failure RequestIdOfOtherJobs(JobId first) {
+  const std::string added = first == JobId()
+                                ? ""
+                                : absl::StrCat(" The first call has enqueued job ", first.value(),
+                                               ", so do not enqueue that job again.");
+  return ReusedRequestId(absl::StrCat("other jobs; nothing was done.", added));
+}
+
+Failure GuardOfJob(const WarningKind& kind, const std::string& detail, bool replayed) {
+  Failure failure = GuardFailure(kind, "", kind.Message(detail));
+  failure.replayed = replayed;
+  return failure;
+}
 
 // A forwarded command that was repeated has lost its warnings, but its number names the cause.
 Failure FailureOfRejected(const Outcome& outcome) {
@@ -111,6 +127,11 @@ Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item, std::string
   if (outcome.replayed && item.code == OutcomeCode::kInvalidArgument) {
     return ReusedRequestId("a request with other items; nothing was done for this item.");
   }
+  if (item.code == OutcomeCode::kWarningRejected) {
+    const std::string detail =
+        item.job == JobId() ? "" : absl::StrCat("Job ", item.job.value(), " had this key.");
+    return GuardOfJob(*WarningKindOf(GuardOfItem(item)), detail, outcome.replayed);
+  }
   Failure failure = FailureOf(item.code);
   failure.replayed = outcome.replayed;
   if (item.code == OutcomeCode::kGroupFull) {
@@ -122,6 +143,12 @@ Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item, std::string
         " (group_max_jobs, or the group's own max_jobs). Other groups are not affected.");
   }
   return failure;
+}
+
+Failure KickItemFailure(const Outcome& outcome, const ItemOutcome& item) {
+  if (item.code != OutcomeCode::kWarningRejected) return ItemFailure(outcome, item);
+  return GuardOfJob(kWarnKickDoublesJob,
+                    absl::StrCat("Job ", item.job.value(), " has the same key."), outcome.replayed);
 }
 
 Failure FailureOf(const absl::Status& status, absl::Duration retry_after) {
@@ -176,6 +203,9 @@ std::optional<Failure> WholeFailure(const ExecuteResult& result, size_t items) {
   const Outcome& outcome = result.outcome;
   if (outcome.items.empty() && !AnswerFor(outcome.code).ok()) {
     if (outcome.code == OutcomeCode::kWarningRejected) return FailureOfRejected(outcome);
+    if (outcome.code == OutcomeCode::kRequestIdReused) {
+      return RequestIdOfOtherJobs(outcome.number.first_job());
+    }
     Failure failure = FailureOf(outcome.code);
     failure.replayed = outcome.replayed;
     return failure;

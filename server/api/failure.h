@@ -57,6 +57,20 @@ Failure FailureOf(OutcomeCode code);
 // One item's error. `group`: that of its job, if it is known.
 // REQUIRES: `item` is of `outcome`, and its code is not kOk.
 Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item, std::string_view group = {});
+// The same for an item of a KickJobsCommand.
+Failure KickItemFailure(const Outcome& outcome, const ItemOutcome& item);
+// Gives an error to each item that a remembered outcome has for another job than the request's.
+// `job_at(place)`: the request's job. ItemFailure then reports the reused request id.
+template <class JobAt>
+void RefuseItemsOfOtherJobs(size_t jobs, JobAt job_at, Outcome* outcome) {
+  if (!outcome->replayed || outcome->items.size() < jobs) return;
+  for (size_t place = 0; place < jobs; ++place) {
+    ItemOutcome& item = outcome->items[place];
+    // A guard's item names the job that is in the way.
+    if (item.job == JobId() || item.code == OutcomeCode::kWarningRejected) continue;
+    if (item.job != job_at(place)) item.code = OutcomeCode::kInvalidArgument;
+  }
+}
 // REQUIRES: !status.ok().
 Failure FailureOf(const absl::Status& status, absl::Duration retry_after = absl::ZeroDuration());
 // WARNING_REJECTED. `message`: that of the warning.

@@ -44,6 +44,10 @@ Violation ReadCompleteMode(const v1::CompleteRequest& request, CompleteCommand* 
   if (request.mode() == v1::COMPLETE_MODE_BURY) out->mode = CompleteMode::kBury;
   const bool suspends = request.mode() == v1::COMPLETE_MODE_SUSPEND;
   if (suspends) out->mode = CompleteMode::kSuspend;
+  out->is_exhausted = request.attempts_exhausted();
+  if (out->is_exhausted && out->mode != CompleteMode::kBury) {
+    return MakeViolation("attempts_exhausted", "requires the mode COMPLETE_MODE_BURY");
+  }
   out->failure = ToFailureText(request.failure(), 1);
   if (!out->failure.empty() && (out->mode == CompleteMode::kDelete || suspends)) {
     return MakeViolation("failure", "requires the mode COMPLETE_MODE_FAIL or COMPLETE_MODE_BURY");

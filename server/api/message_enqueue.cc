@@ -19,6 +19,7 @@
 #include "server/api/wire_fields.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/warning_log.h"
 
 namespace holdfast {
 namespace {
@@ -97,8 +98,11 @@ Violation EncodeJobs(const JobMessages& jobs, size_t body_bytes_max, EnqueueEnco
   for (int i = 0; i < jobs.size(); ++i) {
     JobSpec spec;
     PayloadView payload;
-    if (Violation violation =
-            CheckJobWithEnvelope(jobs[i], body_bytes_max, &spec, &payload, &envelope)) {
+    Violation violation = CheckJobWithEnvelope(jobs[i], body_bytes_max, &spec, &payload, &envelope);
+    if (violation == nullptr && jobs[i].has_restored()) {
+      violation = ReadRestoredJob(jobs[i].restored(), &envelope, &spec, &payload);
+    }
+    if (violation != nullptr) {
       violation->field = absl::StrCat("jobs[", i, "].", violation->field);
       return violation;
     }
@@ -111,7 +115,7 @@ Violation EncodeJobs(const JobMessages& jobs, size_t body_bytes_max, EnqueueEnco
 // `sequence`: the number of the request in its series, or 0.
 template <class Request>
 Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_max,
-                 std::optional<EnqueueEncoder>* out) {
+                 LogDuration id_lifetime, std::optional<EnqueueEncoder>* out) {
   const std::string& queue = request.queue();
   const auto& jobs = request.jobs();
   RequestIdentity identity;
@@ -128,6 +132,7 @@ Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_ma
                                                       request.request_id_lifetime(), &identity)) {
     return violation;
   }
+  if (id_lifetime != LogDuration()) identity.lifetime = id_lifetime;
   out->emplace(identity, queue, BytesHintOf(queue, jobs));
   if (request.expected_revision() != 0) {
     (*out)->RequireRevision(QueueRevision(request.expected_revision()));
@@ -233,13 +238,13 @@ Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, s
 }
 
 Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max,
-                        std::optional<EnqueueEncoder>* out) {
-  return Encode(request.request_sequence(), request, body_bytes_max, out);
+                        std::optional<EnqueueEncoder>* out, LogDuration id_lifetime) {
+  return Encode(request.request_sequence(), request, body_bytes_max, id_lifetime, out);
 }
 
 Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out) {
-  return Encode(0, request, body_bytes_max, out);
+  return Encode(0, request, body_bytes_max, LogDuration(), out);
 }
 
 Violation EncodeEnqueue(const v1::EnqueuePendingRequest& request, size_t body_bytes_max,
@@ -289,6 +294,57 @@ Violation ToCommand(const v1::SettlePendingRequest& request, Command* out) {
   return ReadRequestIdentity("SettlePending", "", request, &out->request);
 }
 
+bool IsWholeEnqueue(const v1::EnqueueRequest& request) {
+  return !request.per_job_results() && !request.request_id_in_slot() &&
+         request.request_sequence() == 0;
+}
+
+bool IsWholeEnqueue(const v1::EnqueuePendingRequest& request) {
+  return !request.per_job_results() && !request.request_id_in_slot();
+}
+
+std::optional<Failure> WholeEnqueueFailure(const ExecuteResult& result, size_t jobs,
+                                           absl::FunctionRef<std::string_view(size_t)> group_at) {
+  const Outcome& outcome = result.outcome;
+  const bool has_run = result.status.ok();
+  if (has_run && outcome.items.empty() && outcome.code == OutcomeCode::kGroupFull &&
+      outcome.number.refused_place() < jobs) {
+    return ItemFailure(outcome, GroupFullAt(outcome.number.group_limit()),
+                       group_at(outcome.number.refused_place()));
+  }
+  if (std::optional<Failure> failure = WholeFailure(result, jobs)) return failure;
+  const auto is_added = [](const ItemOutcome& item) { return item.code == OutcomeCode::kOk; };
+  if (jobs == 0 || std::ranges::any_of(outcome.items, is_added)) return std::nullopt;
+  return ItemFailure(outcome, outcome.items.front(), group_at(0));
+}
+
+std::optional<Failure> WholeEnqueueFailure(const ExecuteResult& result, const JobMessages& jobs) {
+  const auto group_at = [&jobs](size_t place) -> std::string_view {
+    return jobs[static_cast<int>(place)].group();
+  };
+  return WholeEnqueueFailure(result, static_cast<size_t>(jobs.size()), group_at);
+}
+
+void NoteGuardsOfEnqueue(const Outcome& outcome, std::string_view queue) {
+  // The shard has counted a rejection that comes with warnings.
+  if (outcome.code == OutcomeCode::kOk || outcome.replayed ||
+      (outcome.items.empty() && !outcome.warnings.empty())) {
+    return;
+  }
+  Rejections noted;
+  const auto note = [&](std::optional<WarningCause> cause) {
+    if (!cause.has_value() || noted.Has(*cause)) return;
+    noted.Add(*cause);
+    if (const WarningKind* const kind = WarningKindOf(*cause)) NoteWarning(*kind, queue);
+  };
+  if (outcome.items.empty() && outcome.code == OutcomeCode::kWarningRejected) {
+    note(outcome.number.cause());
+  }
+  for (const ItemOutcome& item : outcome.items) {
+    if (item.code == OutcomeCode::kWarningRejected) note(GuardOfItem(item));
+  }
+}
+
 std::string PackGroupNames(const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs) {
   std::string names;
   const auto has_group = [](const v1::JobSpec& job) { return !job.group().empty(); };
@@ -322,7 +378,7 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
   const Outcome& outcome = result.outcome;
   const std::optional<Failure> failure = WholeFailure(result, message.jobs);
   if (!failure.has_value() && !outcome.replayed && !message.has_batch && outcome.warnings.empty() &&
-      message.warnings == nullptr && std::ranges::all_of(outcome.items, IsPlainNewJob)) {
+      std::ranges::all_of(outcome.items, IsPlainNewJob)) {
     return AppendPlainAcknowledgement(message.sequence, outcome, out);
   }
   StackArena arena;
@@ -334,7 +390,6 @@ void AppendAcknowledgement(const AcknowledgedMessage& message, const ExecuteResu
     FillEnqueueResults(outcome, acknowledgement->mutable_results(), message.groups);
     acknowledgement->set_replayed(outcome.replayed);
     FillWarnings(outcome.warnings, acknowledgement->mutable_warnings());
-    if (message.warnings != nullptr) message.warnings->Report(acknowledgement->mutable_warnings());
     if (message.has_batch) acknowledgement->set_batch_state(BatchStateAfter(outcome));
   }
   AppendMessageField(v1::EnqueueStreamResponse::kAcknowledgementsFieldNumber, *acknowledgement,

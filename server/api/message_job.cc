@@ -27,8 +27,12 @@ namespace holdfast {
 namespace {
 
 uint64_t ShiftedMicros(LogTime time, LogDuration shift) {
+  // The end of the year 9999. A later Timestamp is invalid, and has no JSON form.
+  constexpr uint64_t kLatest = uint64_t{253'402'300'799} * 1'000'000;
+  if (time.micros() >= kLatest) return kLatest;
   const auto by = static_cast<uint64_t>(std::abs(shift.micros()));
-  return shift < LogDuration() ? time.micros() - std::min(by, time.micros()) : time.micros() + by;
+  if (shift < LogDuration()) return time.micros() - std::min(by, time.micros());
+  return std::min(time.micros() + by, kLatest);
 }
 
 }  // namespace
@@ -292,7 +296,8 @@ void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out) {
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out) {
   out->set_max_attempts(policy.max_attempts);
-  if (policy.backoff_min > LogDuration()) FillSpan(policy.backoff_min, out->mutable_backoff_min());
+  // Even if it is 0, because a policy that is written back would otherwise inherit one.
+  FillSpan(policy.backoff_min, out->mutable_backoff_min());
   if (policy.backoff_max > LogDuration()) FillSpan(policy.backoff_max, out->mutable_backoff_max());
   out->set_multiplier_percent(policy.multiplier_percent);
 }

@@ -238,6 +238,18 @@ Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& polic
   return nullptr;
 }
 
+RetryPolicy WithInheritedBackoff(const v1::RetryPolicy& given, const RetryPolicy& in_force) {
+  RetryPolicy policy;
+  CHECK(ReadRetryPolicy("", given, &policy) == nullptr);
+  if (in_force.backoff_min == LogDuration()) return policy;
+  if (!given.has_backoff_max()) policy.backoff_max = in_force.backoff_max;
+  if (given.multiplier_percent() == 0) policy.multiplier_percent = in_force.multiplier_percent;
+  policy.backoff_min = policy.backoff_max == LogDuration()
+                           ? in_force.backoff_min
+                           : std::min(in_force.backoff_min, policy.backoff_max);
+  return policy;
+}
+
 Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, RateLimit* out) {
   if (rate.ByteSizeLong() == 0) return nullptr;
   if (rate.jobs() == 0 || rate.jobs() > kRateJobsMax) {

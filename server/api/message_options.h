@@ -25,6 +25,13 @@ Violation ReadQueueOptions(const v1::Queue& queue, QueueOptions* out);
 // `field`: where the policy is, for violations.
 Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& policy,
                           RetryPolicy* out);
+// For a policy without backoff_min. The result has that of `in_force`, and also its longest wait
+// and its multiplier unless `given` sets them. REQUIRES: ReadRetryPolicy accepts `given`.
+RetryPolicy WithInheritedBackoff(const v1::RetryPolicy& given, const RetryPolicy& in_force);
+// Without a limit and a wait, the other values mean nothing, and the cluster has no policy.
+inline RetryPolicy AsDefaultPolicy(const RetryPolicy& policy) {
+  return policy.max_attempts == 0 && policy.backoff_min == LogDuration() ? RetryPolicy() : policy;
+}
 // An empty message means no limit, and leaves `out` alone.
 Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, RateLimit* out);
 // REQUIRES: !rate.none().

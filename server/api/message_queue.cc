@@ -51,9 +51,7 @@ Violation ToCommand(const v1::UpdateQueueDefaultsRequest& request, Command* out)
           ReadRetryPolicy("retry_policy", request.retry_policy(), &command.retry)) {
     return violation;
   }
-  const bool waits = command.retry.backoff_min > LogDuration();
-  // Then the longest wait means nothing, and the policy is none.
-  if (command.retry.max_attempts == 0 && !waits) command.retry = RetryPolicy();
+  command.retry = AsDefaultPolicy(command.retry);
   return nullptr;
 }
 
@@ -75,6 +73,7 @@ Violation ToCommand(const v1::PurgeQueueRequest& request, Command* out) {
   if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
   command.queue = request.queue();
   command.forgets_keys = request.forget_dedup_keys();
+  command.awaits_leases = true;
   if (request.states_size() > 0) command.states = 0;
   for (int i = 0; i < request.states_size(); ++i) {
     if (request.states(i) == v1::JOB_STATE_FINISHED) {
@@ -109,10 +108,10 @@ Violation ToCommand(const v1::KickRequest& request, Command* out) {
   command.bound = std::min(request.max_jobs(), kKickMax);
   command.takes_sleepers = request.include_sleeping();
   switch (request.from()) {
-    case v1::KICK_FROM_UNSPECIFIED:
     case v1::KICK_FROM_BURIED_ELSE_DELAYED:
       command.from = KickFrom::kBuriedElseDelayed;
       break;
+    case v1::KICK_FROM_UNSPECIFIED:
     case v1::KICK_FROM_BURIED:
       command.from = KickFrom::kBuried;
       break;

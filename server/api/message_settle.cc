@@ -11,9 +11,20 @@
 #include "server/api/validation.h"
 
 namespace holdfast {
+namespace {
+
+// Older libraries give jobs back without a mode too, for example at a stop, but always in a slot.
+bool IsPlainRelease(const v1::ReleaseRequest& request, const ReleaseCommand& command) {
+  return request.mode() == v1::RELEASE_MODE_UNSPECIFIED && !request.request_id_in_slot() &&
+         !request.has_delay() && !request.has_priority() && command.hold == LogDuration() &&
+         command.hold_group == LogDuration();
+}
+
+}  // namespace
 
 Violation ToCommand(const v1::DeleteRequest& request, Command* out) {
   auto& command = out->body.emplace<DeleteCommand>();
+  command.accepts_lapsed = true;
   if (request.allow_late()) command.rule = LeaseRule::kLatest;
   if (Violation violation = ReadRequestIdentity("Delete", "", request, &out->request)) {
     return violation;
@@ -74,6 +85,7 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
     }
     command.delay = delay;
   }
+  command.backs_off = IsPlainRelease(request, command);
   return CheckLeases(request.leases(), &command.leases);
 }
 
@@ -97,6 +109,7 @@ Violation ToCommand(const v1::TouchRequest& request, Command* out) {
 
 Violation ToCommand(const v1::BuryRequest& request, Command* out) {
   auto& command = out->body.emplace<BuryCommand>();
+  command.is_exhausted = request.attempts_exhausted();
   if (Violation violation = ReadRequestIdentity("Bury", "", request, &out->request)) {
     return violation;
   }
@@ -156,7 +169,7 @@ void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration 
       FillTime(item.due, shift, told->mutable_lease_expire_time());
       FillRemaining(item.due, result.TimeOf(i), told->mutable_lease_remaining());
       told->set_cancel_requested(item.is_cancelled);
-    } else if (item.state == JobState::kDelayed) {
+    } else if (item.state == JobState::kDelayed && item.due != LogTime::Never()) {
       FillTime(item.due, shift, told->mutable_ready_time());
     }
   }

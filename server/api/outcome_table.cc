@@ -102,8 +102,7 @@ constexpr Answer kOutcomes[] = {
      "The job's group holds as many jobs as group_max_jobs allows.", kQueuePauseMs},
     {Code::kInvalidArgument, "INVALID_FIELD", "BAD_FORMAT", 400,
      "These jobs exceed the queue's max_jobs, max_bytes or group_max_jobs by themselves, so they "
-     "can "
-     "never fit; nothing was done. Send less in one call, or raise the limit."},
+     "can never fit; nothing was done. Send less in one call, or raise the limit."},
     {Code::kInvalidArgument, "INVALID_FIELD", "BAD_FORMAT", 400,
      "The request_id was used before, for other jobs; nothing was done."},
 };

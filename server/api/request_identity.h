@@ -16,6 +16,9 @@
 
 namespace holdfast {
 
+// The JSON API copies this header into a request's field request_id.
+inline constexpr char kIdempotencyKeyHeader[] = "idempotency-key";
+
 // The identity of one request: a 128-bit digest of method, queue (empty if the method names none)
 // and request id. None if `request_id` is empty. The digest is in the log, so how it is made is
 // for good: XXH3-128 (seed 0) over method, NUL, queue, NUL, request id.

@@ -269,7 +269,9 @@ absl::Status OpenHttpPort(const ServeConfig& config, ServedPorts* ports) {
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
   const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
-  ports->json_api = std::make_unique<JsonApi>(ports->grpc->methods());
+  ports->json_api = std::make_unique<JsonApi>(ports->grpc->methods(), [ports] {
+    return ports->member.membership->Get()->level >= kLevelOfGuards;
+  });
   std::vector<EventLoop*> loops(ports->member.engine->loop_count());
   for (size_t i = 0; i < loops.size(); ++i) loops[i] = ports->member.engine->loop(i);
   ports->http = std::make_unique<HttpServer>(

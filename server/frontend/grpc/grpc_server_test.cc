@@ -525,7 +525,7 @@ TEST_F(GrpcServerTest, AnEmptyRetryPolicyIsAPolicy) {
   };
   v1::UpdateQueueRequest request;
   request.mutable_queue()->set_name("q");
-  request.mutable_queue()->mutable_retry_policy();
+  request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min();
   const auto update = [&] {
     v1::Queue queue;
     grpc::ClientContext context;
@@ -550,14 +550,14 @@ TEST_F(GrpcServerTest, AnEmptyRetryPolicyIsAPolicy) {
   EXPECT_TRUE(update().retry_policy_is_default());
 }
 
-TEST_F(GrpcServerTest, StrictDeletionFailsIfItCannotBeChecked) {
+TEST_F(GrpcServerTest, OrderingAQueueFailsIfItCannotBeChecked) {
   engine_.on_query = [](const Query&) { return FailedQuery(absl::UnavailableError("no leader")); };
-  v1::DeleteQueueRequest request;
-  request.set_name("q");
-  v1::DeleteQueueResponse response;
+  v1::UpdateQueueRequest request;
+  request.mutable_queue()->set_name("q");
+  request.mutable_queue()->set_group_max_reserved(1);
+  v1::Queue response;
   grpc::ClientContext context;
-  context.AddMetadata("holdfast-reject-warnings", "queue_delete_removes_more");
-  EXPECT_EQ(Reason(stub_->DeleteQueue(&context, request, &response)), "NODE_UNAVAILABLE");
+  EXPECT_EQ(Reason(stub_->UpdateQueue(&context, request, &response)), "NODE_UNAVAILABLE");
   EXPECT_TRUE(engine_.WaitForCommands(0).empty());
 }
 

@@ -132,15 +132,6 @@ std::string AuditDetailOf(const Subscribers& subscribers) {
   return detail;
 }
 
-SettingWarnings WarningsOfChange(const QueueChange& change, const QueueOptions& before,
-                                 const QueueDraft& after) {
-  SettingWarnings found = OptionWarnings(after.options, after.fields);
-  const SettingWarnings of_ttl = TtlWarnings(before, after.options, after.jobs_with_ttl);
-  found.insert(found.end(), of_ttl.begin(), of_ttl.end());
-  if (change.has_alerts) found.push_back({.kind = &kWarnIronAlertsIgnored});
-  return found;
-}
-
 // An edit may be repeated or fail, so its warnings wait until it is stored.
 struct EditWarnings {
   SettingWarnings settings = {};
@@ -194,7 +185,6 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
     if (existence == Existence::kRequire && !draft->exists) {
       return std::optional(FailureOf(OutcomeCode::kQueueNotFound));
     }
-    const QueueOptions before = draft->options;
     const std::optional<PushSettings> pushed = draft->push;
     TreatUntypedAsNew(draft);
     // A queue that came into being with its first job has no settings yet.
@@ -202,7 +192,8 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
       SetDefaults(draft);
     }
     std::optional<Failure> failure = ApplyChange(change, call->target(), draft);
-    *warnings = {.settings = WarningsOfChange(change, before, *draft)};
+    *warnings = {};
+    if (change.has_alerts) warnings->settings.push_back({.kind = &kWarnIronAlertsIgnored});
     if (change.type || change.subscribers) {
       AdoptOrWarn(change.subscribers.value_or(Subscribers()), call->target(), draft,
                   warnings.get());

@@ -43,7 +43,8 @@ std::optional<HttpResponse> RefusalOfApiRequest(const JsonMethod* method,
 
 }  // namespace
 
-JsonApi::JsonApi(const rpc::MethodTable* table) {
+JsonApi::JsonApi(const rpc::MethodTable* table, std::function<bool()> compares_requests) {
+  environment_.compares_requests = std::move(compares_requests);
   environment_.table = table;
   environment_.converter = &converter_;
 }

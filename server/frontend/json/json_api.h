@@ -8,6 +8,7 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_JSON_JSON_API_H_
 #define HOLDFAST_SERVER_FRONTEND_JSON_JSON_API_H_
 
+#include <functional>
 #include <string>
 
 #include "absl/base/call_once.h"
@@ -21,7 +22,8 @@ namespace holdfast {
 
 class JsonApi {
  public:
-  explicit JsonApi(const rpc::MethodTable* table);
+  // `compares_requests`: see JsonCallEnvironment. It is called on any thread.
+  JsonApi(const rpc::MethodTable* table, std::function<bool()> compares_requests);
   // Waits for the calls in flight. REQUIRES: the HTTP server has stopped, and the gRPC server and
   // the loops still run.
   ~JsonApi();

@@ -11,11 +11,12 @@
 
 #include "absl/status/statusor.h"
 #include "base/warnings/warning_kind.h"
-#include "proto/holdfast/v1/enqueue.pb.h"
 #include "rpc/call_driver.h"
 #include "rpc/request_budget.h"
 #include "server/api/failure.h"
+#include "server/api/request_identity.h"
 #include "server/frontend/json/body_format.h"
+#include "server/frontend/json/http_habits.h"
 #include "server/frontend/json/json_mapping.h"
 #include "server/frontend/json/json_warnings.h"
 
@@ -78,21 +79,14 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
         .request = served.request,
         .response = &google::protobuf::Empty::default_instance(),
         .handler = [this, &served](rpc::Call* call, const rpc::Message* request, rpc::Message*) {
-          if (served.request == &v1::EnqueueRequest::default_instance()) {
-            enqueues_to_ = static_cast<const v1::EnqueueRequest*>(request)->queue();
-          } else if (served.request == &v1::EnqueuePendingRequest::default_instance()) {
-            enqueues_to_ = static_cast<const v1::EnqueuePendingRequest*>(request)->queue();
-          }
-          if (const auto failure = ReviewIdempotencyKey(call, *request, enqueues_to_, &warnings_)) {
-            call->Finish(failure->ToGrpc());
-            return;
-          }
           served.handler(call, request, response_.get());
         }};
   }
 
   std::string_view Metadata(std::string_view name) const override {
     if (name == kRejectWarningsHeader) return warnings_.rejected;
+    if (name == kAcceptHeader) return warnings_.accepted;
+    if (name == kIdempotencyKeyHeader) return idempotency_key_;
     return name == "authorization" ? authorization_ : std::string_view();
   }
 
@@ -137,6 +131,13 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
     encoding_ = format.ok()
                     ? EncodeApiRequest(*method_.request->GetDescriptor(), *request, &encoded_)
                     : FailureOf(format.status()).ToGrpc();
+    const std::string_view key = request->Header(kIdempotencyKeyHeader);
+    if (!encoding_.ok() || key.empty() || !environment_->compares_requests()) return;
+    idempotency_key_ = key;
+    if (const auto violation =
+            UseIdempotencyKey(*method_.request->GetDescriptor(), key, &encoded_)) {
+      encoding_ = FailureOf(*violation).ToGrpc();
+    }
   }
 
   void Release() override { std::string().swap(encoded_); }
@@ -146,7 +147,10 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
   void End(const grpc::Status& status, std::string*) override {
     has_ended_ = true;
     if (!status.ok()) return Respond(ApiError(status));
-    FinishHttpWarnings(warnings_, enqueues_to_, response_.get());
+    if (!warnings_.silenced.empty()) RemoveSilencedWarnings(warnings_.silenced, response_.get());
+    if (const grpc::Status items = StatusOfItems(*response_); !items.ok()) {
+      return Respond(ApiError(items));
+    }
     if (response_->ByteSizeLong() <= kJsonOnLoopBytesMax) return Respond(TakeResponse());
     environment_->converter->Post([self = shared_from_this()] {
       self->driver_.loop()->Post([self, response = self->TakeResponse()]() mutable {
@@ -187,12 +191,12 @@ class JsonCall final : public std::enable_shared_from_this<JsonCall>, private rp
   Reading reading_ = Reading::kNotBegun;
   bool has_ended_ = false;
   bool is_abandoned_ = false;
-  std::string enqueues_to_;  // empty for other methods
 
   // The converter's while Reading::kConverting.
   std::unique_ptr<HttpRequest> request_;  // nullptr after Encode, so that a long poll stays small
   BodyFormat format_ = BodyFormat::kBase64;
   HttpWarningSettings warnings_;
+  std::string idempotency_key_;
   std::string encoded_;
   grpc::Status encoding_;
 };

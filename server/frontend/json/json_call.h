@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 
 #include "base/executor.h"
 #include "rpc/method_table.h"
@@ -24,6 +25,9 @@ namespace holdfast {
 struct JsonCallEnvironment {
   const rpc::MethodTable* table = nullptr;
   Executor* converter = nullptr;
+  // True if the cluster rejects a request id that returns with other jobs. Until then, the header
+  // Idempotency-Key is ignored, because it could drop them.
+  std::function<bool()> compares_requests;
   rpc::Usage usage;  // each call has a token
   std::atomic<size_t> request_bytes = 0;
   // Their clients have gone, but their handlers still run. Every other call has a connection.

@@ -1,4 +1,4 @@
-// The JSON API's part in warnings: the query's settings, and the warnings that only HTTP has.
+// The JSON API's settings for warnings and guards, from the query and the headers.
 //
 // Thread-safety: functions without state.
 
@@ -7,38 +7,25 @@
 
 #include <google/protobuf/message.h>
 
-#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "rpc/call.h"
-#include "server/api/failure.h"
 #include "server/net/http/http_message.h"
 
 namespace holdfast {
 
+// Lists of codes, separated by commas.
 struct HttpWarningSettings {
-  // Both are lists of codes, separated by commas.
   std::string rejected;
   std::string silenced;
-  bool has_idempotency_key = false;
-  bool ignores_idempotency_key = false;  // set by ReviewIdempotencyKey
+  std::string accepted;  // includes the silenced codes
 };
 
-// Removes `warnings` and `silence_warnings` from the query, and combines them with the header that
-// lists codes to reject. InvalidArgument unless `warnings` is warn or error.
+// Removes `warnings`, `silence_warnings` and `accept` from the query, and combines them with the
+// headers that list codes. InvalidArgument unless `warnings` is warn or error.
 absl::StatusOr<HttpWarningSettings> TakeWarningSettings(HttpRequest* request);
 
-// Notes if the header Idempotency-Key stands in for an empty request_id. Returns WARNING_REJECTED
-// if the client rejects that, and then the call must not execute.
-std::optional<Failure> ReviewIdempotencyKey(const rpc::Call* call,
-                                            const google::protobuf::Message& request,
-                                            const std::string& queue,
-                                            HttpWarningSettings* settings);
-
-// Warns of an ignored header and of a full queue, and removes the silenced warnings.
-void FinishHttpWarnings(const HttpWarningSettings& settings, const std::string& queue,
-                        google::protobuf::Message* response);
+void RemoveSilencedWarnings(const std::string& silenced, google::protobuf::Message* response);
 
 }  // namespace holdfast
 

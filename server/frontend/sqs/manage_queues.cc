@@ -15,10 +15,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "server/api/failure.h"
-#include "server/api/setting_warnings.h"
 #include "server/frontend/sqs/actions.h"
 #include "server/frontend/sqs/attribute_table.h"
 #include "server/frontend/sqs/handlers.h"
@@ -169,8 +167,6 @@ class Editing : public std::enable_shared_from_this<Editing> {
         return self->Begin();
       }
       if (const auto failure = WholeFailure(result, 0)) return self->call_->Fail(*failure);
-      NoteSettingWarnings(OptionWarnings(self->draft_.options, self->fields_),
-                          self->call_->queue());
       self->Respond();
     });
   }
@@ -208,13 +204,10 @@ void BeginEdit(const CallPtr& call, QueueEdit edit, const std::optional<Error>& 
 
 // The read keeps the command away from queues that SQS does not show.
 void ExecuteOnQueue(const CallPtr& call, const CommandBody& command) {
-  WithQueue(call, [call, command](const QueueRecord& queue, const QueueContext&) {
-    const bool removes_more = std::holds_alternative<DeleteQueueCommand>(command) &&
-                              (queue.schedule_bytes > 0 || queue.push != nullptr);
-    call->Execute(command, [call, removes_more](ExecuteResult result) {
+  WithQueue(call, [call, command](const QueueRecord&, const QueueContext&) {
+    call->Execute(command, [call](ExecuteResult result) {
       ActionStateOf(call).settings.Forget(call->queue());
       if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
-      if (removes_more) NoteSettingWarnings({{&kWarnQueueDeleteRemovesMore, ""}}, call->queue());
       call->Reply();
     });
   });

@@ -1,11 +1,13 @@
 #include "server/services/basic/basic_service.h"
 
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/holdfast/basic/v1/basic.pb.h"
 #include "server/api/call_warnings.h"
+#include "server/api/message_enqueue.h"
 #include "server/auth/caller.h"
 #include "server/services/basic/basic_messages.h"
 #include "server/services/basic/reserve_stream.h"
@@ -26,9 +28,8 @@ std::optional<Failure> BasicEnqueueFailure(const basic::v1::EnqueueRequest& requ
                                     ", so the job would reach the queue's ttl before it can run. "
                                     "Nothing was added. Shorten the delay, or raise the ttl")});
   }
-  if (std::optional<Failure> failure = WholeFailure(result, 1)) return failure;
-  if (outcome.items.front().code == OutcomeCode::kOk) return std::nullopt;
-  return ItemFailure(outcome, outcome.items.front(), request.group());
+  return WholeEnqueueFailure(result, 1,
+                             [&](size_t) -> std::string_view { return request.group(); });
 }
 
 }  // namespace
@@ -47,11 +48,15 @@ void BasicService::Enqueue(rpc::Call* call, const basic::v1::EnqueueRequest* req
   if (const Violation violation = EncodeEnqueue(*request, environment_->body_bytes_max, &command)) {
     return Refuse(call, *violation);
   }
-  // This caller never sees a warning, so a job that could never run is an error.
-  Rejections rejects = RejectionsOf(call);
-  if (request->delay_seconds() != 0) rejects.Add(WarningCause::kDelayBeyondTtl);
+  Rejections rejects = GuardsOfEnqueue(call);
+  rejects.is_whole = true;
+  // This caller never sees a warning, so the guard also applies below its feature level.
+  if (request->delay_seconds() != 0 && rejects.Guards(WarningCause::kDelayBeyondTtl)) {
+    rejects.Add(WarningCause::kDelayBeyondTtl);
+  }
   command->Reject(rejects);
   const auto respond = [call, request, response](const ExecuteResult& result) {
+    NoteGuardsOfEnqueue(result.outcome, request->queue());
     if (const auto failure = BasicEnqueueFailure(*request, result)) {
       return call->Finish(failure->ToGrpc());
     }

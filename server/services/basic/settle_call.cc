@@ -89,7 +89,9 @@ void SettleCall::SettleLate(const JobResult& found) {
     // A Delete in a finally block would drop the retry.
     if (was_failed) obstacle_ = "Fail has settled it already. Call only one of Delete and Fail";
     if (was_failed) return SettledLate(OutcomeCode::kLeaseInvalid);
-    deletion->rule = LeaseRule::kLatest;
+    // LeaseRule::kLatest does not reach a job that the end of its lease has buried.
+    deletion->accepts_lapsed = view.job.state == JobState::kBuried;
+    if (!deletion->accepts_lapsed) deletion->rule = LeaseRule::kLatest;
   } else if (auto* const release = std::get_if<ReleaseCommand>(&body)) {
     if (was_failed) return FreeSlot();  // a repeat
     release->rule = LeaseRule::kLatest;

@@ -1,5 +1,5 @@
-// The reads of the Holdfast service that are too slow for the engine's loops, or need other nodes
-// or the bulk tasks.
+// The reads of the Holdfast service that are too slow for the engine's loops, or need other
+// nodes.
 //
 // Thread-safety: thread-safe. No method blocks.
 
@@ -35,8 +35,6 @@ class Inspector {
   // Answers a ListQueues with an order or a search, and finishes the call.
   virtual void RankQueues(rpc::Call* call, const v1::ListQueuesRequest* request,
                           v1::ListQueuesResponse* response) = 0;
-  // True if a bulk task on this node has deleted the job. It remembers only recent ones.
-  virtual bool WasDeletedByTask(JobId job) const = 0;
 
  protected:
   ~Inspector() = default;

@@ -21,7 +21,6 @@ holdfast_package(
         "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/services/calls",
-        "//server/services/push",
         "@absl",
         "@protobuf",
     ],

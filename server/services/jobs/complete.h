@@ -1,42 +1,43 @@
-// Executes the Complete of a call or a Work stream, adds its follow-ups' warnings, and notes it if
-// it has to wait at a limit.
+// Executes the Complete of a call or a Work stream, and notes it if it has to wait at a limit.
+//
+// A follow-up without a group gets that of its job if its queue is ordered, or cannot be read. The
+// group is also part of the payload, so the machine cannot do this. The job is read only in that
+// case, and from this node's replica if that has it.
+//
+// Thread-safety: bound to the call's loop.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_COMPLETE_H_
 #define HOLDFAST_SERVER_SERVICES_JOBS_COMPLETE_H_
 
-#include <utility>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
 
-#include "base/executor.h"
 #include "queue/model/command.h"
-#include "server/api/catch_up.h"
+#include "rpc/call.h"
 #include "server/engine/engine.h"
-#include "server/services/calls/unary.h"
-#include "server/services/calls/worker_registry.h"
-#include "server/services/jobs/follow_up_warnings.h"
 #include "server/services/jobs/service.h"
-#include "server/services/jobs/settle_warnings.h"
 
 namespace holdfast {
 
-// `answer`: as for SettleWarnings::Watch. REQUIRES: the environment's engine lives until its call.
-template <class Answer>
-void ExecuteComplete(const CallEnvironment& environment, const Command& command, Answer answer,
-                     const rpc::Call* call) {
-  ExecuteDone done = environment.settle_warnings->Watch(
-      {.engine = environment.engine, .call = call}, command, std::move(answer));
-  if (environment.follow_ups != nullptr) {
-    done = environment.follow_ups->Watch(std::get<CompleteCommand>(command.body),
-                                         call->loop()->MonotonicMicros(), std::move(done));
-  }
-  if (environment.workers != nullptr) {
-    done = environment.workers->completes().Watch(environment.engine, command, std::move(done));
-  }
-  if (NeedsCatchUp(std::get<CompleteCommand>(command.body))) {
-    return CatchUpAndExecute(environment.engine, call->loop(), command, std::move(done),
-                             ClientOf(call));
-  }
-  environment.engine->Execute(command, std::move(done), ClientOf(call));
-}
+class PreparedComplete;
+
+// The Completes of one stream that wait for reads, by their jobs' shards. Each line keeps its
+// order, or the follow-ups of a group's run could overtake each other.
+using CompleteLines = std::map<uint64_t, std::deque<std::shared_ptr<PreparedComplete>>>;
+
+struct CompleteTerms {
+  std::shared_ptr<CompleteLines> lines = nullptr;  // nullptr: the call has only this Complete
+  uint64_t shard = 0;
+  // Refuses a lease that has lapsed, which the machine would accept.
+  bool needs_valid_lease = false;
+};
+
+// Copies the command if it has to wait. `done` gets the follow-ups' warnings in its outcome.
+// REQUIRES: the call stays open until `done` has been called.
+void ExecuteComplete(const CallEnvironment& environment, const rpc::Call* call,
+                     const Command& command, ExecuteDone done, const CompleteTerms& terms = {});
 
 }  // namespace holdfast
 

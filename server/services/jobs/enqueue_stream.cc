@@ -161,15 +161,12 @@ bool EnqueueStreamCall::Take(const rpc::Received& received) {
 std::string EnqueueStreamCall::Acknowledge(const Message& message, const std::string& queue,
                                            const ExecuteResult& result,
                                            std::string_view groups) const {
+  NoteGuardsOfEnqueue(result.outcome, queue);
   std::string encoded;
-  AcknowledgedMessage acknowledged = {.sequence = message.sequence,
-                                      .jobs = message.jobs,
-                                      .has_batch = message.has_batch,
-                                      .groups = groups};
-  const std::optional<CallWarnings> warnings =
-      environment_.cancels == nullptr ? std::nullopt
-                                      : environment_.cancels->WarningsOf(result.outcome, queue);
-  if (warnings.has_value()) acknowledged.warnings = &*warnings;
+  const AcknowledgedMessage acknowledged = {.sequence = message.sequence,
+                                            .jobs = message.jobs,
+                                            .has_batch = message.has_batch,
+                                            .groups = groups};
   AppendAcknowledgement(acknowledged, result, &encoded);
   return encoded;
 }

@@ -66,7 +66,7 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   };
 
   EnqueueStreamCall(const CallEnvironment& environment, rpc::Call* call)
-      : environment_(environment), call_(call), rejects_(RejectionsOf(call)) {}
+      : environment_(environment), call_(call), rejects_(GuardsOfEnqueue(call)) {}
 
   // Parses a message, and submits or refuses it. False: the stream is finished. True: it has
   // raised acting_.

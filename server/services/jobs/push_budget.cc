@@ -48,6 +48,7 @@ void PushBudget::Reserved(uint32_t jobs, uint32_t granted) {
 void PushBudget::Hold(const Job& job, MonotonicTime now) {
   if (!knows_leases()) {
     ++held_count_;
+    std::erase(expired_, job.id);
     return;
   }
   const absl::Duration lease = absl::Microseconds(job.current_lease.micros());
@@ -61,6 +62,18 @@ void PushBudget::LetGo(const LeaseRef& lease) {
   }
   const auto it = leases_.find(lease.job);
   if (it != leases_.end() && it->second.token == lease.token) leases_.erase(it);
+}
+
+void PushBudget::Expired(const LeaseRef& lease) {
+  constexpr size_t kRememberedMax = 256;
+  LetGo(lease);
+  if (knows_leases()) return;
+  if (expired_.size() == kRememberedMax) expired_.erase(expired_.begin());
+  expired_.push_back(lease.job);
+}
+
+void PushBudget::Settled(JobId job) {
+  if (std::erase(expired_, job) == 0) LetGo({job, LeaseToken()});
 }
 
 void PushBudget::Refund(const LeaseRef& lease) {

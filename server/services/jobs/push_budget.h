@@ -57,6 +57,11 @@ class PushBudget {
   void Hold(const Job& job, MonotonicTime now);
   // The worker does not hold it (any more).
   void LetGo(const LeaseRef& lease);
+  // As LetGo, for a lease that has expired. Its worker may still finish the job.
+  void Expired(const LeaseRef& lease);
+  // As LetGo, for a successful settlement whose token is not known. A job counts once, even if its
+  // lease had expired.
+  void Settled(JobId job);
   // As LetGo, for a job that was never sent, so its credit is free again.
   void Refund(const LeaseRef& lease);
   // It still holds it, for so much longer.
@@ -80,6 +85,7 @@ class PushBudget {
   // With credits.
   uint32_t credits_ = 0;  // free
   int64_t held_count_ = 0;
+  std::vector<JobId> expired_;  // the latest ones, oldest first
   // With held jobs.
   uint32_t held_max_ = 0;  // 0: credits
   absl::flat_hash_map<JobId, Held> leases_;

@@ -103,5 +103,22 @@ TEST(PushBudget, NothingIsFreeOnceItStops) {
   EXPECT_EQ(held.free(), 0u);
 }
 
+// Otherwise a stopping node would end the stream while its worker still has a job.
+TEST(PushBudget, LateDeleteOfAnExpiredJobCountsOnce) {
+  PushBudget budget = PushBudget::OfCredits(2);
+  Job late, running;
+  late.id = JobId(1);
+  running.id = JobId(2);
+  budget.Hold(late, MonotonicTime());
+  budget.Hold(running, MonotonicTime());
+  budget.Expired({late.id, late.token});
+  budget.Settled(late.id);
+  EXPECT_EQ(budget.held(), 1);
+  budget.Expired({running.id, running.token});
+  budget.Hold(running, MonotonicTime());
+  budget.Settled(running.id);
+  EXPECT_EQ(budget.held(), 0);
+}
+
 }  // namespace
 }  // namespace holdfast

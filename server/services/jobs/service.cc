@@ -5,9 +5,8 @@
 #include "proto/methods.h"
 #include "server/auth/caller.h"
 #include "server/services/jobs/enqueue_stream.h"
-#include "server/services/jobs/follow_up_warnings.h"
+#include "server/services/jobs/follow_up_targets.h"
 #include "server/services/jobs/reserve_call.h"
-#include "server/services/jobs/settle_warnings.h"
 #include "server/services/jobs/work_stream.h"
 
 namespace holdfast {
@@ -15,9 +14,7 @@ namespace holdfast {
 HoldfastService::HoldfastService(const CallEnvironment& environment)
     : Service("holdfast.v1.Holdfast", rpc::Audience::kClients),
       environment_(environment),
-      follow_ups_(std::make_shared<FollowUpWarnings>(environment.engine)),
-      settle_warnings_(std::make_shared<SettleWarnings>()),
-      cancels_(environment.inspector) {
+      follow_ups_(std::make_shared<FollowUpTargets>(environment.engine)) {
   methods::ForEachJobHandler<HoldfastService>(
       [this](std::string_view name, auto handler) { Serve(name, handler); });
   ServeStream("EnqueueStream",
@@ -39,8 +36,6 @@ CallEnvironment HoldfastService::EnvironmentOf(rpc::Call* call) const {
   CallEnvironment environment = environment_;
   environment.engine = EngineOf(call);
   environment.follow_ups = follow_ups_.get();
-  environment.cancels = &cancels_;
-  environment.settle_warnings = settle_warnings_.get();
   return environment;
 }
 

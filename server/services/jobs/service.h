@@ -3,6 +3,7 @@
 //
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
+// service_kick.cc, service_update.cc,
 // service_inspect.cc, service_queues.cc, service_batches.cc, service_rerun.cc,
 // service_edit.cc, service_pending.cc, service_report.cc, service_workflows.cc, wait_call.cc.
 //
@@ -21,14 +22,12 @@
 #include "rpc/service.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/call_registry.h"
-#include "server/services/jobs/recent_cancels.h"
 
 namespace holdfast {
 
-class FollowUpWarnings;
+class FollowUpTargets;
 class Inspector;
 class RequestGate;
-class SettleWarnings;
 class WorkerRegistry;
 
 // What every call works with.
@@ -42,10 +41,8 @@ struct CallEnvironment {
   // The feature level of the cluster. nullptr: the newest.
   const std::atomic<uint32_t>* level = nullptr;
   WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
-  // HoldfastService sets these for its calls.
-  FollowUpWarnings* follow_ups = nullptr;
-  const RecentCancels* cancels = nullptr;
-  SettleWarnings* settle_warnings = nullptr;
+  // HoldfastService sets this for its calls.
+  FollowUpTargets* follow_ups = nullptr;
 
   bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
   bool AllowsUnreadRows() const { return level == nullptr || *level >= kLevelOfSuccessors.value(); }
@@ -99,13 +96,14 @@ class HoldfastService final : public rpc::Service {
   Engine* EngineOf(rpc::Call* call) const;
   // environment_ with that engine.
   CallEnvironment EnvironmentOf(rpc::Call* call) const;
+  // Enqueue, once the lifetime of its request id is known. 0: as the request says.
+  void EnqueueFor(LogDuration id_lifetime, rpc::Call*, const v1::EnqueueRequest*,
+                  v1::EnqueueResponse*);
   // KickJobs with steps.
   void KickSteps(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
 
   const CallEnvironment environment_;
-  const std::shared_ptr<FollowUpWarnings> follow_ups_;
-  const std::shared_ptr<SettleWarnings> settle_warnings_;
-  RecentCancels cancels_;
+  const std::shared_ptr<FollowUpTargets> follow_ups_;
 };
 
 }  // namespace holdfast

@@ -57,7 +57,6 @@ void HoldfastService::CancelBatch(rpc::Call* call, const v1::CancelBatchRequest*
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   auto answer = [this, call, request, response](const ExecuteResult& result) {
     if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
-    if (!result.outcome.replayed) cancels_.NoteRemoval(request->queue());
     AnswerWithBatch(EnvironmentOf(call), call, {.queue = request->queue(), .name = request->name()},
                     response);
   };

@@ -19,9 +19,15 @@ void HoldfastService::EnqueuePending(rpc::Call* call, const v1::EnqueuePendingRe
                         LeaseToken(auth::NewSecretNumber()), &command)) {
     return Refuse(call, *violation);
   }
-  command->Reject(RejectionsOf(call));
+  Rejections rejects = GuardsOfEnqueue(call);
+  rejects.is_whole = IsWholeEnqueue(*request);
+  command->Reject(rejects);
   auto answer = [call, request, response, items = command->jobs()](const ExecuteResult& result) {
-    if (const auto failure = WholeFailure(result, items)) return call->Finish(failure->ToGrpc());
+    NoteGuardsOfEnqueue(result.outcome, request->queue());
+    const std::optional<Failure> failure = IsWholeEnqueue(*request)
+                                               ? WholeEnqueueFailure(result, request->jobs())
+                                               : WholeFailure(result, items);
+    if (failure.has_value()) return call->Finish(failure->ToGrpc());
     FillEnqueueResults(result.outcome, request->jobs(), response->mutable_results());
     FillWarnings(result.outcome.warnings, response->mutable_warnings());
     response->set_replayed(result.outcome.replayed);

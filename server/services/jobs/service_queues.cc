@@ -1,68 +1,69 @@
-#include <algorithm>
 #include <functional>
-#include <utility>
 #include <variant>
 
-#include "base/check.h"
+#include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
 #include "server/api/call_warnings.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
+#include "server/api/message_options.h"
 #include "server/api/message_queue.h"
+#include "server/api/setting_warnings.h"
 #include "server/api/validation.h"
 #include "server/services/calls/unary.h"
-#include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
 namespace {
 
-// Kicks in steps of kKickMax until nothing is left to kick or to ask for.
-void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
-            v1::KickResponse* response, const Command& command, const CallWarnings& foreseen) {
-  auto go_on = [engine, call, request, response, foreseen](ExecuteResult result) {
-    if (const auto failure = WholeFailure(result, 0)) {
-      call->Finish(failure->ToGrpc());
-      return;
-    }
-    response->set_kicked_jobs(response->kicked_jobs() + result.outcome.number.jobs());
-    // Each step passes the sleepers of the steps before it again.
-    response->set_skipped_sleeping(result.outcome.number.sleepers());
-    response->set_replayed(result.outcome.replayed);
-    FillWarnings(result.outcome.warnings, response->mutable_warnings());
-    if (!result.outcome.replayed) foreseen.Report(response->mutable_warnings());
-    if (response->kicked_jobs() == 0 && request->from() != v1::KICK_FROM_DELAYED) {
-      const auto finish = [call, response](const CallWarnings& warnings) {
-        warnings.Report(response->mutable_warnings());
-        call->Finish(grpc::Status::OK);
-      };
-      return ReviewEmptyKick(request->queue(), {engine, call, finish});
-    }
-    const uint64_t left = request->max_jobs() - response->kicked_jobs();
-    if (left == 0 || result.outcome.number.jobs() < kKickMax) {
-      call->Finish(grpc::Status::OK);
-      return;
-    }
-    Command next;
-    CHECK(ToCommand(*request, &next) == nullptr);
-    std::get<KickCommand>(next.body).bound =
-        static_cast<uint32_t>(std::min<uint64_t>(left, kKickMax));
-    KickOn(engine, call, request, response, next, CallWarnings());
+void ExecuteThen(Engine* engine, rpc::Call* call, const Command& command,
+                 const std::function<void()>& then) {
+  const auto written = [call, then](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+    then();
   };
-  engine->Execute(command, go_on, ClientOf(call));
+  engine->Execute(command, written, ClientOf(call));
 }
 
-// A ChangeReview that executes the command. On success, it reports the warnings and calls `then`.
-ChangeReview ExecutionAfterReview(Engine* engine, rpc::Call* call, const Command& command,
-                                  WarningMessages* out, const std::function<void()>& then) {
-  const auto write = [engine, call, command, out, then](const CallWarnings& warnings) {
-    const auto written = [call, out, then, warnings](const ExecuteResult& result) {
-      if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+// The machine checks the guard, so that a change of the queue cannot come in between.
+void UpdateGroupUnlessReordered(Engine* engine, rpc::Call* call, Command command,
+                                const std::function<void()>& then) {
+  auto& update = std::get<UpdateGroupCommand>(command.body);
+  update.keeps_order = true;
+  const auto written = [call, update, then](const ExecuteResult& result) {
+    if (result.status.ok() && result.outcome.code == OutcomeCode::kQueueChanged) {
+      QueueOptions ordered;
+      ordered.group_max_reserved = 1;
+      ordered.group_failure = GroupFailure::kWait;
+      CallWarnings warnings(call, kLevelOfGuards);
+      AddSettingWarnings(GroupLimitWarnings(ordered, update.group, update.overrides), update.queue,
+                         &warnings);
+      return call->Finish(warnings.Rejection().value_or(FailureOf(result.outcome.code)).ToGrpc());
+    }
+    if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+    then();
+  };
+  engine->Execute(command, written, ClientOf(call));
+}
+
+// Below kLevelOfGuards, the guard is a warning.
+void UpdateGroupAndWarn(Engine* engine, rpc::Call* call, const Command& command,
+                        WarningMessages* out, const std::function<void()>& then) {
+  const auto& update = std::get<UpdateGroupCommand>(command.body);
+  const auto judge = [=](const QueueResult& found) {
+    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    CallWarnings warnings(call, kFirstLevel);
+    for (const QueueRecord& queue : found.queues) {
+      AddSettingWarnings(GroupLimitWarnings(queue.options, update.group, update.overrides),
+                         queue.name, &warnings);
+    }
+    if (const auto rejection = warnings.Rejection()) return call->Finish(rejection->ToGrpc());
+    ExecuteThen(engine, call, command, [=] {
       warnings.Report(out);
       then();
-    };
-    engine->Execute(command, written, ClientOf(call));
+    });
   };
-  return {engine, call, write};
+  engine->Ask(QueueQuery{.queue = std::string(update.queue)}, judge);
 }
 
 // Answers with the defaults as they are now.
@@ -77,47 +78,36 @@ void TellDefaults(Engine* engine, bool stale, rpc::Call* call, v1::QueueDefaults
 
 }  // namespace
 
-void HoldfastService::Kick(rpc::Call* call, const v1::KickRequest* request,
-                           v1::KickResponse* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) {
-    return Refuse(call, *violation);
-  }
-  // Later steps only warn, because the first has already changed something.
-  command.rejects = RejectionsOf(call);
-  Engine* const engine = EngineOf(call);
-  const auto write = [engine, call, request, response, command](const CallWarnings& warnings) {
-    KickOn(engine, call, request, response, command, warnings);
-  };
-  ReviewKick(*request, {engine, call, write});
-}
-
 void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* request,
                                  v1::PurgeQueueResponse* response) {
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  ExecuteUnary(EngineOf(call), call, command, 0, [this, request, response](const Outcome& outcome) {
-    if (outcome.number.jobs() != 0 && !outcome.replayed && !request->forget_dedup_keys()) {
-      cancels_.NoteRemoval(request->queue());
+  const auto respond = [call, response](const ExecuteResult& result) {
+    if (auto failure = WholeFailure(result, 0)) {
+      if (result.status.ok() && result.outcome.code == OutcomeCode::kReserved) {
+        failure->message = absl::StrCat(
+            "Nothing was purged. The queue's running jobs must keep their places until their "
+            "handlers stop, and a purge can wait for only ",
+            kPurgedLeasesMax,
+            " of them. Purge the other states first, or set the queue's cancel_mode to now.");
+      }
+      return call->Finish(failure->ToGrpc());
     }
-    response->set_deleted_jobs(outcome.number.jobs());
-    response->set_replayed(outcome.replayed);
-  });
+    response->set_deleted_jobs(result.outcome.number.jobs());
+    response->set_replayed(result.outcome.replayed);
+    call->Finish(grpc::Status::OK);
+  };
+  EngineOf(call)->Execute(command, respond, ClientOf(call));
 }
 
 void HoldfastService::DeleteQueue(rpc::Call* call, const v1::DeleteQueueRequest* request,
                                   v1::DeleteQueueResponse* response) {
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  Engine* const engine = EngineOf(call);
-  const auto write = [engine, call, command, response](const CallWarnings& warnings) {
-    ExecuteUnary(engine, call, command, 0, [response, warnings](const Outcome& outcome) {
-      response->set_deleted_jobs(outcome.number.jobs());
-      response->set_replayed(outcome.replayed);
-      if (!outcome.replayed) warnings.Report(response->mutable_warnings());
-    });
-  };
-  ReviewQueueDelete(request->name(), {engine, call, write});
+  ExecuteUnary(EngineOf(call), call, command, 0, [response](const Outcome& outcome) {
+    response->set_deleted_jobs(outcome.number.jobs());
+    response->set_replayed(outcome.replayed);
+  });
 }
 
 void HoldfastService::PauseQueue(rpc::Call* call, const v1::PauseQueueRequest* request,
@@ -130,19 +120,15 @@ void HoldfastService::PauseQueue(rpc::Call* call, const v1::PauseQueueRequest* r
 }
 
 void HoldfastService::ResumeQueue(rpc::Call* call, const v1::ResumeQueueRequest* request,
-                                  v1::ResumeQueueResponse* response) {
+                                  v1::ResumeQueueResponse*) {
   if (const Violation violation = CheckQueueName("queue", request->queue())) {
     return Refuse(call, *violation);
   }
   Command command;
-  command.body.emplace<PauseQueueCommand>().queue = request->queue();  // duration 0: resume
-  Engine* const engine = EngineOf(call);
-  const auto write = [engine, call, command, response](const CallWarnings& warnings) {
-    ExecuteUnary(engine, call, command, 0, [response, warnings](const Outcome&) {
-      warnings.Report(response->mutable_warnings());
-    });
-  };
-  ReviewQueueResume(request->queue(), {engine, call, write});
+  auto& resume = command.body.emplace<PauseQueueCommand>();  // with the duration 0
+  resume.queue = request->queue();
+  resume.ends_only_holds = request->only_holds();
+  ExecuteUnary(EngineOf(call), call, command, 0, [](const Outcome&) {});
 }
 
 void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest* request,
@@ -162,9 +148,16 @@ void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest*
   const auto read = [engine, request, tell] {
     engine->Ask(GroupListQuery{.queue = request->queue(), .name = request->group()}, tell);
   };
-  ReviewGroupUpdate(
-      std::get<UpdateGroupCommand>(command.body),
-      ExecutionAfterReview(engine, call, command, response->mutable_warnings(), read));
+  const auto& update = std::get<UpdateGroupCommand>(command.body);
+  if ((update.fields & kOverrideMaxReserved) == 0 ||
+      update.overrides.max_reserved.value_or(1) == 1 ||
+      ListsWarning(call->Metadata(kAcceptHeader), kWarnGroupLimitBreaksOrder)) {
+    return ExecuteThen(engine, call, command, read);
+  }
+  if (engine->Info().level >= kLevelOfGuards) {
+    return UpdateGroupUnlessReordered(engine, call, command, read);
+  }
+  UpdateGroupAndWarn(engine, call, command, response->mutable_warnings(), read);
 }
 
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,
@@ -185,9 +178,14 @@ void HoldfastService::UpdateQueueDefaults(rpc::Call* call,
     return Refuse(call, *violation);
   }
   const auto tell = [engine, call, response] { TellDefaults(engine, false, call, response); };
-  ReviewDefaultRetry(
-      &request->retry_policy(),
-      ExecutionAfterReview(engine, call, command, response->mutable_warnings(), tell));
+  if (request->retry_policy().has_backoff_min()) return ExecuteThen(engine, call, command, tell);
+  engine->Ask(TotalsQuery(), [engine, call, request, tell](const TotalsResult& found) {
+    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    const RetryPolicy policy = WithInheritedBackoff(request->retry_policy(), found.default_retry);
+    ExecuteThen(engine, call,
+                {.request = {}, .body = PutDefaultRetryCommand{.retry = AsDefaultPolicy(policy)}},
+                tell);
+  });
 }
 
 }  // namespace holdfast

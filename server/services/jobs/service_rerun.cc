@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "rpc/call.h"
 #include "server/api/call_warnings.h"
 #include "server/api/failure.h"
+#include "server/api/message_enqueue.h"
 #include "server/api/message_filter.h"
 #include "server/api/outcome_table.h"
 #include "server/api/request_identity.h"
@@ -64,15 +66,13 @@ std::optional<Failure> EncodeRerun(const JobView& record, const RequestIdentity&
 }
 
 void FinishRerun(rpc::Call* call, const ExecuteResult& result, v1::RerunJobResponse* response) {
-  if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
-  const ItemOutcome& item = result.outcome.items.front();
-  if (item.code != OutcomeCode::kOk) {
-    Failure failure = ItemFailure(result.outcome, item);
-    // Clients would retry under the same request id, which only replays this refusal.
-    failure.retry_after = {};
-    return call->Finish(failure.ToGrpc());
+  NoteGuardsOfEnqueue(result.outcome, response->queue());
+  if (auto failure = WholeEnqueueFailure(result, 1, [](size_t) { return std::string_view(); })) {
+    // Below kLevelOfGuards, a retry under the same request id only replays this refusal.
+    if (!result.outcome.items.empty()) failure->retry_after = {};
+    return call->Finish(failure->ToGrpc());
   }
-  response->set_job_id(item.job.value());
+  response->set_job_id(result.outcome.items.front().job.value());
   response->set_replayed(result.outcome.replayed);
   FillWarnings(result.outcome.warnings, response->mutable_warnings());
   call->Finish(grpc::Status::OK);
@@ -97,7 +97,9 @@ void HoldfastService::RerunJob(rpc::Call* call, const v1::RerunJobRequest* reque
     }
     if (failure.has_value()) return call->Finish(failure->ToGrpc());
     response->set_queue(found.jobs.front().queue);
-    command->Reject(RejectionsOf(call));
+    Rejections rejects = GuardsOfEnqueue(call);
+    rejects.is_whole = true;
+    command->Reject(rejects);
     EngineOf(call)->Enqueue(
         found.jobs.front().queue, *std::move(command),
         [call, response](const ExecuteResult& result) { FinishRerun(call, result, response); },

@@ -12,7 +12,6 @@
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/complete.h"
 #include "server/services/jobs/key_delete.h"
-#include "server/services/jobs/queue_warnings.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/settle_warnings.h"
 
@@ -35,9 +34,7 @@ void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& 
     if (warning != nullptr) AppendWarning(*warning, response->mutable_warnings());
     call->Finish(grpc::Status::OK);
   };
-  SettleWarnings::Settlement settlement = {.engine = environment.engine, .call = call};
-  if constexpr (kKind == SettleKind::kRelease) settlement.release = &request;
-  ExecuteDone done = environment.settle_warnings->Watch(settlement, command, answer);
+  ExecuteDone done = WatchSettlement(environment.engine, call, command, answer);
   if constexpr (kKind == SettleKind::kTouch) {
     if (!request.log().empty() && environment.workers != nullptr) {
       done = environment.workers->logs().Watch(environment.engine, request, MonotonicTime::Now(),
@@ -47,13 +44,17 @@ void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& 
   environment.engine->Execute(command, std::move(done), ClientOf(call));
 }
 
-// KickJobs and DeleteJobs.
-template <class Response>
-void FillJobResults(const Outcome& outcome, Response* response) {
+void FillDeletedJobs(const v1::DeleteJobsRequest& request, Outcome outcome,
+                     v1::DeleteJobsResponse* response) {
+  const auto job_at = [&](size_t place) { return JobId(request.job_ids(static_cast<int>(place))); };
+  RefuseItemsOfOtherJobs(outcome.items.size(), job_at, &outcome);
   for (const ItemOutcome& item : outcome.items) {
-    v1::JobResult* result = response->add_results();
-    result->set_lease_continues(item.is_cancelled);
-    if (item.code != OutcomeCode::kOk) FailureOf(item.code).Fill(result->mutable_error());
+    v1::JobResult* const result = response->add_results();
+    if (item.code == OutcomeCode::kOk) {
+      result->set_lease_continues(item.is_cancelled);
+    } else {
+      ItemFailure(outcome, item).Fill(result->mutable_error());
+    }
   }
   response->set_replayed(outcome.replayed);
   FillWarnings(outcome.warnings, response->mutable_warnings());
@@ -76,7 +77,8 @@ void CompleteUnary(const CallEnvironment& environment, rpc::Call* call, const Co
     response->set_replayed(result.outcome.replayed);
     call->Finish(grpc::Status::OK);
   };
-  ExecuteComplete(environment, command, answer, call);
+  ExecuteComplete(environment, call, command,
+                  WatchSettlement(environment.engine, call, command, answer));
 }
 
 void FinishKeyDelete(rpc::Call* call, const v1::JobKey& key, const ExecuteResult& result,
@@ -140,23 +142,6 @@ void HoldfastService::AddSteps(rpc::Call* call, const v1::AddStepsRequest* reque
   CompleteUnary(EnvironmentOf(call), call, command, SettleKind::kTouch, response);
 }
 
-void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
-                               v1::KickJobsResponse* response) {
-  if (!request->steps().empty()) return KickSteps(call, request, response);
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  command.rejects = RejectionsOf(call);
-  Engine* const engine = EngineOf(call);
-  const auto write = [engine, call, request, response, command](const CallWarnings& warnings) {
-    ExecuteUnary(engine, call, command, static_cast<size_t>(request->job_ids_size()),
-                 [response, warnings](const Outcome& outcome) {
-                   FillJobResults(outcome, response);
-                   if (!outcome.replayed) warnings.Report(response->mutable_warnings());
-                 });
-  };
-  ReviewKick(*request, {engine, call, write});
-}
-
 void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
                                  v1::DeleteJobsResponse* response) {
   Command command;
@@ -164,14 +149,12 @@ void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* r
   command.rejects = RejectionsOf(call);
   if (!request->has_key()) {
     return ExecuteUnary(EngineOf(call), call, command, static_cast<size_t>(request->job_ids_size()),
-                        [this, response](const Outcome& outcome) {
-                          cancels_.Note(outcome);
-                          FillJobResults(outcome, response);
+                        [request, response](const Outcome& outcome) {
+                          FillDeletedJobs(*request, outcome, response);
                         });
   }
   const auto child = std::make_shared<SoughtChild>(SoughtChild{.key = request->key()});
-  const auto answer = [this, call, request, response, child](const ExecuteResult& result) {
-    cancels_.Note(result.outcome);
+  const auto answer = [call, request, response, child](const ExecuteResult& result) {
     FinishKeyDelete(call, request->key(), result, response);
   };
   const auto cancel = [engine = EngineOf(call), request, child, command, answer,

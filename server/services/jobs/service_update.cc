@@ -12,16 +12,17 @@
 #include "server/api/message_job.h"
 #include "server/api/message_options.h"
 #include "server/api/message_queue.h"
-#include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
+#include "server/engine/codec/sqs_delay.h"
 #include "server/services/calls/unary.h"
-#include "server/services/jobs/queue_warnings.h"
+#include "server/services/jobs/follow_up_targets.h"
 #include "server/services/jobs/service.h"
+#include "server/services/jobs/update_review.h"
 
 namespace holdfast {
 namespace {
 
-constexpr int kLabelConflictsMax = 16;
+constexpr int kUpdateConflictsMax = 16;
 constexpr uint32_t kFieldLabels = kFieldOf<&QueueOptions::labels>;
 
 // One UpdateQueue. Each step passes a copy to the next. The pointers last until the call ends.
@@ -31,14 +32,29 @@ struct QueueUpdateCall {
   const v1::UpdateQueueRequest* request = nullptr;
   v1::Queue* response = nullptr;
   LogDuration shift = {};
+  FollowUpTargets* follow_ups = nullptr;
+  bool has_guards = false;  // the cluster has kLevelOfGuards
   PutQueueOptionsCommand put = {};
   CallWarnings warnings = {};
+  std::optional<QueueRevision> basis = std::nullopt;  // the write depends on it
   int conflicts = 0;
   bool adds_first_label = false;  // the command in flight does, although the client did not ask
   bool changes_delay = false;     // the command in flight does
   bool may_change_delay = true;   // false once the cluster's level has proved too low
 
   void Begin() const {
+    Command given;
+    if (const Violation violation = ToCommand(*request, &given)) return Refuse(call, *violation);
+    const auto go_on = [next = *this](const ReviewedUpdate& reviewed) mutable {
+      next.put = reviewed.put;
+      next.warnings = reviewed.warnings;
+      if (next.has_guards) next.basis = reviewed.basis;
+      next.Reviewed();
+    };
+    ReviewQueueUpdate(engine, call, request, std::get<PutQueueOptionsCommand>(given.body), go_on);
+  }
+
+  void Reviewed() const {
     if (!SetsLabels() && (put.fields & kFieldDefaultLease) == 0) return WriteAsGiven();
     engine->Ask(QueueQuery{request->queue().name()},
                 [next = *this](const QueueResult& found) { next.WriteWithReservedLabels(found); });
@@ -77,16 +93,26 @@ struct QueueUpdateCall {
     return sets_all || !SetsLabels() || KeepsReservedLabels();
   }
 
-  ConfigureQueueCommand WithCondition() const {
-    return {.queue = put.queue,
-            .options = put.options,
-            .fields = put.fields,
-            .revision = QueueRevision(request->expected_revision()),
-            .retimes_ttl = request->retroactive_ttl()};
+  bool ExtendsTtl() const { return has_guards && (put.fields & kFieldOf<&QueueOptions::ttl>) != 0; }
+
+  // `read`: as `basis`, which comes first if the review has one.
+  ConfigureQueueCommand WithCondition(std::optional<QueueRevision> read = std::nullopt) const {
+    ConfigureQueueCommand command = {.queue = put.queue,
+                                     .options = put.options,
+                                     .fields = put.fields,
+                                     .revision = QueueRevision(request->expected_revision()),
+                                     .retimes_ttl = request->retroactive_ttl(),
+                                     .extends_ttl = ExtendsTtl()};
+    if (basis.has_value()) read = basis;
+    if (request->expected_revision() != 0 || !read.has_value()) return command;
+    command.revision = *read;
+    if (*read == QueueRevision()) command.presence = Presence::kAbsent;
+    return command;
   }
 
   void WriteAsGiven() const {
-    if (request->expected_revision() == 0 && !request->retroactive_ttl()) {
+    if (request->expected_revision() == 0 && !request->retroactive_ttl() && !basis.has_value() &&
+        !ExtendsTtl()) {
       return Write({.request = {}, .body = put});
     }
     Write({.request = {}, .body = WithCondition()});
@@ -96,7 +122,8 @@ struct QueueUpdateCall {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
     const QueueOptions before =
         found.queues.empty() ? QueueOptions() : found.queues.front().options;
-    ConfigureQueueCommand command = WithCondition();
+    ConfigureQueueCommand command =
+        WithCondition(found.queues.empty() ? QueueRevision() : RevisionOf(found.queues.front()));
     // The mask "*" must also work below the feature level of conditions.
     bool depends_on_labels = false;
     if (SetsLabels()) {
@@ -107,10 +134,12 @@ struct QueueUpdateCall {
       depends_on_labels = KeepsReservedLabels()
                               ? !wanted.labels().empty()
                               : wanted.labels_size() > request->queue().labels_size();
-      if (const Violation violation = ReadQueueOptions(wanted, &command.options)) {
+      QueueOptions labelled;
+      if (const Violation violation = ReadQueueOptions(wanted, &labelled)) {
         violation->description += " (including the reserved labels, which stay)";
         return Refuse(call, *violation);
       }
+      command.options.labels = labelled.labels;
     }
     QueueOptions after = MergeOptions(before, command.options, command.fields);
     const QueueLabels given = after.labels;
@@ -121,11 +150,6 @@ struct QueueUpdateCall {
       command.fields |= kFieldLabels;
     } else if (!depends_on_labels && !command.delay_change.has_value()) {
       return WriteAsGiven();
-    }
-    if (request->expected_revision() == 0 && found.queues.empty()) {
-      command.presence = Presence::kAbsent;
-    } else if (request->expected_revision() == 0) {
-      command.revision = RevisionOf(found.queues.front());
     }
     QueueUpdateCall next = *this;
     next.adds_first_label = given.empty();
@@ -149,7 +173,7 @@ struct QueueUpdateCall {
     const OutcomeCode code = result.outcome.code;
     if (result.status.ok() && request->expected_revision() == 0 &&
         (code == OutcomeCode::kQueueChanged || code == OutcomeCode::kRecordChanged)) {
-      if (++conflicts < kLabelConflictsMax) return Begin();
+      if (++conflicts < kUpdateConflictsMax) return Begin();
       return call->Finish(
           FailureOf(absl::UnavailableError("The queue kept changing; nothing was done.")).ToGrpc());
     }
@@ -163,6 +187,7 @@ struct QueueUpdateCall {
 
   void Finish(const QueueResult& found) const {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    follow_ups->Forget(put.queue);
     // Somebody else has deleted it in between.
     if (found.queues.empty()) return call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
     FillQueue(found.queues.front(), found.default_retry, found.now, shift, engine->Info().shards,
@@ -176,20 +201,14 @@ struct QueueUpdateCall {
 
 void HoldfastService::UpdateQueue(rpc::Call* call, const v1::UpdateQueueRequest* request,
                                   v1::Queue* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
   const QueueUpdateCall update = {.engine = EngineOf(call),
                                   .call = call,
                                   .request = request,
                                   .response = response,
                                   .shift = environment_.wall_shift.Now(),
-                                  .put = std::get<PutQueueOptionsCommand>(command.body)};
-  const auto write = [update](const CallWarnings& warnings) {
-    QueueUpdateCall next = update;
-    next.warnings = warnings;
-    next.Begin();
-  };
-  ReviewQueueUpdate(request, update.put, {update.engine, call, write});
+                                  .follow_ups = follow_ups_.get(),
+                                  .has_guards = EngineOf(call)->Info().level >= kLevelOfGuards};
+  update.Begin();
 }
 
 }  // namespace holdfast

@@ -1,17 +1,20 @@
-// The calls that reach into a workflow from outside: messages, answers and kicks of steps.
+// The calls that reach into a workflow from outside: messages and answers.
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 
+#include "base/warnings/warning_table.h"
 #include "server/api/call_warnings.h"
 #include "server/api/child_search.h"
-#include "server/api/kicked_steps.h"
 #include "server/api/message_key.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_send.h"
 #include "server/api/message_step.h"
+#include "server/engine/warning_log.h"
 #include "server/services/calls/unary.h"
 #include "server/services/jobs/key_delete.h"
 #include "server/services/jobs/service.h"
@@ -44,6 +47,39 @@ void ExplainMissingChild(ChildCall state, Failure* failure) {
   }
 }
 
+// Calls `then` with the guard that stops the job of or_enqueue, or nullptr. A SendCommand cannot
+// carry guards, so this reads the queue, but only for a job that a guard could apply to.
+void FindGuardOfSend(Engine* engine, rpc::Call* call, const AddressedJob& job,
+                     const std::function<void(const WarningKind*)>& then) {
+  const Rejections guards = GuardsOfEnqueue(call);
+  const bool checks_ttl =
+      job.spec.delay != LogDuration() && guards.Guards(WarningCause::kDelayBeyondTtl);
+  const bool checks_group = job.spec.group.empty() && job.queue.ends_with(".fifo") &&
+                            guards.Guards(WarningCause::kFifoJobWithoutGroup);
+  if (!checks_ttl && !checks_group) return then(nullptr);
+  const std::string queue(job.queue);
+  const auto judge = [=, wait = FirstWaitOf(job.spec)](const QueueResult& found) {
+    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
+    const QueueOptions options =
+        found.queues.empty() ? QueueOptions() : found.queues.front().options;
+    if (checks_ttl && wait.OutlastsTtl(options.ttl)) return then(&kWarnDelayBeyondTtl);
+    then(checks_group && RequiresGroups(queue, options) ? &kWarnJobWithoutGroup : nullptr);
+  };
+  engine->Ask(QueueQuery{.queue = queue}, judge);
+}
+
+// For a message whose or_enqueue a guard has stopped. A job that exists still gets it.
+ExecuteDone RejectMissingJob(rpc::Call* call, const WarningKind* guard, const std::string& queue,
+                             ExecuteDone done) {
+  return [=, done = std::move(done)](ExecuteResult result) mutable {
+    if (!result.status.ok() || result.outcome.code != OutcomeCode::kJobNotFound) {
+      return std::move(done)(std::move(result));
+    }
+    NoteWarning(*guard, queue);
+    call->Finish(GuardFailure(*guard, queue, guard->Message("")).ToGrpc());
+  };
+}
+
 }  // namespace
 
 void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest* request,
@@ -70,6 +106,18 @@ void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest*
     call->Finish(grpc::Status::OK);
   };
   Engine* const engine = EngineOf(call);
+  if (request->has_or_enqueue() && request->key().parent_id() == 0 &&
+      environment_.Has(kLevelOfGuards)) {
+    const auto start = [engine, call, request, command, parts, answer](const WarningKind* guard) {
+      if (guard == nullptr) return engine->Execute(command, answer, ClientOf(call));
+      Command plain = command;
+      std::get<SendCommand>(plain.body).follow_ups.clear();
+      engine->Execute(plain, RejectMissingJob(call, guard, request->key().queue(), answer),
+                      ClientOf(call));
+    };
+    return FindGuardOfSend(engine, call, std::get<SendCommand>(command.body).follow_ups.front(),
+                           start);
+  }
   if (request->key().parent_id() == 0) return engine->Execute(command, answer, ClientOf(call));
   const auto send = [engine, command, parts, child, answer, client = ClientOf(call)] {
     const std::string key = DedupKeyOf(child->key);
@@ -102,37 +150,6 @@ void HoldfastService::FinishJob(rpc::Call* call, const v1::FinishJobRequest* req
   if (request->key().parent_id() == 0) return finish();
   // The caller need not see the parent, and learns only of calls to its own queue.
   AwaitChild(environment_.engine, call->loop(), child.get(), finish);
-}
-
-void HoldfastService::KickSteps(rpc::Call* call, const v1::KickJobsRequest* request,
-                                v1::KickJobsResponse* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  if (const Violation violation = CheckKickedSteps(*request)) return Refuse(call, *violation);
-  command.rejects = RejectionsOf(call);
-  const auto execute = [call, response, command, engine = EngineOf(call)](
-                           const std::optional<Failure>& failure, const KickJobsCommand& kick) {
-    if (failure.has_value()) return call->Finish(failure->ToGrpc());
-    Command whole = command;
-    whole.body = kick;
-    ExecuteUnary(engine, call, whole, 1, [response](const Outcome& outcome) {
-      v1::JobResult* const result = response->add_results();
-      const OutcomeCode code = outcome.items.front().code;
-      if (code != OutcomeCode::kOk) FailureOf(code).Fill(result->mutable_error());
-      response->set_replayed(outcome.replayed);
-      FillWarnings(outcome.warnings, response->mutable_warnings());
-    });
-  };
-  const JobId id(request->job_ids(0));
-  const auto read = [call, request, id, execute,
-                     engine = environment_.engine](const JobResult& found) {
-    if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
-    // Without a job, the shard reports that, or replays its answer.
-    if (found.jobs.empty()) return execute(std::nullopt, KickJobsCommand{.jobs = {id}});
-    // The permission to kick is enough, so this engine is not confined.
-    ReadKickedSteps(engine, call->loop(), request, execute);
-  };
-  EngineOf(call)->Ask(JobQuery{.job = id, .with_payload = false}, read);
 }
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #include "base/executor.h"
 #include "base/mutant.h"
 #include "base/warnings/warning_table.h"
+#include "server/api/call_warnings.h"
 #include "server/auth/call_guard.h"
 
 namespace holdfast {
@@ -32,7 +33,7 @@ void WorkStreamCall::Decide(Next* next) {
   if (phase_ == Phase::kRunning && draining_ && budget_.held() <= 0 && settled_all) {
     End(DrainingFailure().ToGrpc(), next);
   }
-  if (!awaits_check_) DecideReserve(next);
+  DecideReserve(next);
   if (watches_credits_) WatchCredits();
   if (stop_notice_ == StopNotice::kOwed && waiting_.empty() && !broken_) {
     stop_notice_ = StopNotice::kTold;
@@ -45,7 +46,7 @@ void WorkStreamCall::Decide(Next* next) {
     reading_ = true;
     next->read = true;
   }
-  if (!writing_ && !broken_ && !awaits_check_ && !outbox_.empty()) {
+  if (!writing_ && !broken_ && !outbox_.empty()) {
     writing_ = true;
     next->write = true;
   }
@@ -114,8 +115,6 @@ void WorkStreamCall::End(grpc::Status why, Next* next) {
   if (phase_ == Phase::kEnding || phase_ == Phase::kClosed) return;
   phase_ = Phase::kEnding;
   why_ = std::move(why);
-  // The window would tell the worker that its subscription was accepted.
-  if (std::exchange(awaits_check_, false)) outbox_.settlements_max.reset();
   StopPushing(next);
 }
 

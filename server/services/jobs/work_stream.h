@@ -33,12 +33,12 @@
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/work.pb.h"
 #include "rpc/call.h"
-#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/complete.h"
 #include "server/services/jobs/grant_steps.h"
 #include "server/services/jobs/push_budget.h"
 #include "server/services/jobs/result_order.h"
@@ -93,8 +93,6 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   grpc::Status TakeRead(const rpc::Received& received);
   Violation Take(const v1::WorkRequest& message, const SettlementFaults& faults);
   Violation Subscribe(const v1::Subscribe& message);
-  void CheckSubscription(const v1::Subscribe& message);
-  void SubscriptionChecked(const CallWarnings& warnings);
   Violation AddCredits(uint32_t credits);
   Violation Skip(const v1::SkippedQueues& message);
   // `fault`: why it cannot be parsed; nullptr: it could.
@@ -155,6 +153,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // Timers hold it weakly. They run on the call's loop, like OnDone.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 
+  const std::shared_ptr<CompleteLines> complete_lines_ = std::make_shared<CompleteLines>();
+
   // Of the write that is under way.
   WorkOutbox writing_outbox_;
 
@@ -162,6 +162,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   std::vector<std::string> queues_;
   LogDuration lease_;
   bool knows_waits_ = false;
+  bool accepts_lapsed_ = true;
   Holder holder_;
   LeasesAtClose at_close_ = LeasesAtClose::kExpire;
   uint32_t held_jobs_max_ = 0;  // 0: the worker gives credits
@@ -176,8 +177,6 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   bool read_all_ ABSL_GUARDED_BY(mutex_) = false;  // half-closed, or broken
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // nothing can be written any more
   bool vanished_ ABSL_GUARDED_BY(mutex_) = false;  // the client left before it got the status
-  // A warning may still reject the subscription, so nothing is reserved or written.
-  bool awaits_check_ ABSL_GUARDED_BY(mutex_) = false;
   bool draining_ ABSL_GUARDED_BY(mutex_) = false;
   grpc::Status why_ ABSL_GUARDED_BY(mutex_);  // the stream's status
 

@@ -179,7 +179,7 @@ void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
       // TakeEnded judges an expiry, because a very short lease is delivered even so.
       budget_.Refund(ended);
     } else {
-      budget_.LetGo(ended);
+      lease.why == EndedLease::Why::kExpired ? budget_.Expired(ended) : budget_.LetGo(ended);
       if (is_news) outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
       if (is_news && lease.why != EndedLease::Why::kExpired && !waiting_.empty()) {
         if (early_ends_.size() == kEarlyEndsMax) early_ends_.erase(early_ends_.begin());

@@ -18,9 +18,9 @@
 #include "server/api/validation.h"
 #include "server/services/calls/unary.h"
 #include "server/services/jobs/complete.h"
+#include "server/services/jobs/settle_warnings.h"
 #include "server/services/jobs/stream_key.h"
 #include "server/services/jobs/work_stream.h"
-#include "server/services/jobs/worker_warnings.h"
 
 namespace holdfast {
 namespace {
@@ -46,6 +46,12 @@ const Leases& LeasesOf(const v1::Settlement& settlement) {
       break;
   }
   return v1::DeleteRequest::default_instance().leases();
+}
+
+// The C++ library of 0.5.0 and before cancels a handler whose lease is lost, and deletes the job
+// when that handler returns early.
+bool DeletesUnfinishedJobs(const v1::Subscribe& message) {
+  return message.worker().version().starts_with("holdfast-cpp/") && !message.returns_lost_jobs();
 }
 
 // Whether the worker no longer holds a lease whose settlement came to this.
@@ -113,10 +119,7 @@ Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementF
         "settlements", absl::StrCat("has ", message.settlements_size(), " settlements, more than ",
                                     kSettlementsPerMessageMax));
   }
-  if (opening) {
-    if (Violation violation = Subscribe(message.subscribe())) return violation;
-    CheckSubscription(message.subscribe());
-  }
+  if (Violation violation = opening ? Subscribe(message.subscribe()) : nullptr) return violation;
   if (message.has_health()) {
     absl::MutexLock lock(&mutex_);
     if (presence_ != nullptr) {
@@ -149,6 +152,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
     return violation;
   }
   knows_waits_ = message.knows_waits();
+  accepts_lapsed_ = !DeletesUnfinishedJobs(message);
   if (auto violation = CheckSpan("subscribe.lease", message.lease(), kLeaseRange, &lease_)) {
     return violation;
   }
@@ -183,7 +187,6 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   absl::MutexLock lock(&mutex_);
   if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile
   phase_ = Phase::kRunning;
-  awaits_check_ = MayRejectWorker(call_);
   wanted_queues_ = queues_;
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
@@ -205,31 +208,6 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
                                       .knows_waits = message.knows_waits()});
   }
   return nullptr;
-}
-
-void WorkStreamCall::CheckSubscription(const v1::Subscribe& message) {
-  FindWorkerWarnings(environment_.engine, call_, message,
-                     [this, alive = std::weak_ptr(alive_)](const CallWarnings& warnings) {
-                       if (!alive.expired()) SubscriptionChecked(warnings);
-                     });
-}
-
-void WorkStreamCall::SubscriptionChecked(const CallWarnings& warnings) {
-  const std::optional<Failure> rejection = warnings.Rejection();
-  v1::WorkResponse notice;
-  if (!rejection.has_value()) warnings.Report(notice.mutable_warnings());
-  Next next;
-  {
-    absl::MutexLock lock(&mutex_);
-    if (phase_ != Phase::kRunning) return;
-    ++acting_;
-    if (rejection.has_value()) End(rejection->ToGrpc(), &next);
-    awaits_check_ = false;
-    outbox_.warnings.insert(outbox_.warnings.end(), notice.warnings().begin(),
-                            notice.warnings().end());
-    Decide(&next);
-  }
-  Act(&next);
 }
 
 Violation WorkStreamCall::Skip(const v1::SkippedQueues& message) {
@@ -295,6 +273,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     }
   }
   auto* const deletion = std::get_if<DeleteCommand>(&command.body);
+  if (deletion != nullptr) deletion->accepts_lapsed = accepts_lapsed_;
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
@@ -314,9 +293,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
                     .result = std::move(result),
                     .warning = std::move(warning)});
   };
-  ExecuteDone done = environment_.settle_warnings->Watch(
-      {.engine = environment_.engine, .call = call_, .release = &settlement.release_jobs()},
-      command, std::move(answer));
+  ExecuteDone done = WatchSettlement(environment_.engine, call_, command, std::move(answer));
   if (settlement.has_touch_jobs() && !settlement.touch_jobs().log().empty() &&
       environment_.workers != nullptr) {
     done = environment_.workers->logs().Watch(environment_.engine, settlement.touch_jobs(),
@@ -359,7 +336,13 @@ void WorkStreamCall::Complete(Settling settling, const Request& request) {
                     .result = std::move(result),
                     .warning = std::move(warning)});
   };
-  ExecuteComplete(environment_, command, std::move(answer), call_);
+  const bool deletes = std::get<CompleteCommand>(command.body).mode == CompleteMode::kDelete;
+  ExecuteComplete(
+      environment_, call_, command,
+      WatchSettlement(environment_.engine, call_, command, std::move(answer)),
+      {.lines = complete_lines_,
+       .shard = lease.job_id() % shards_,
+       .needs_valid_lease = deletes && !accepts_lapsed_ && environment_.Has(kLevelOfLapsedLeases)});
 }
 
 void WorkStreamCall::Answer(uint64_t number, Settled&& settled) {
@@ -390,7 +373,7 @@ void WorkStreamCall::LetGoOf(const Settled& settled) {
     if (i < known.size()) {
       budget_.LetGo(known[i]);
     } else if (item.code == OutcomeCode::kOk) {
-      budget_.LetGo({item.job, LeaseToken()});
+      budget_.Settled(item.job);
     }
   }
 }

@@ -173,8 +173,6 @@ class ManageService final : public rpc::Service, public Inspector {
     });
   }
 
-  bool WasDeletedByTask(JobId job) const override { return runner_.HasDeleted(job); }
-
  private:
   using Result = std::optional<Failure>;
   using Task = manage::v1::Task;
@@ -248,11 +246,14 @@ class ManageService final : public rpc::Service, public Inspector {
                  manage::v1::CountJobsResponse* response) {
     if (auto failure = CheckMayInspect(call, request->queue()))
       return call->Finish(failure->ToGrpc());
-    scan_thread_.Answer(call, [=, this, warnings = CallWarnings(call)]() mutable -> Result {
+    // A count changes nothing, so it only warns of the guards that its task would meet.
+    scan_thread_.Answer(call, [=, this]() -> Result {
+      CallWarnings warnings(call, kFirstLevel);
       Result failure = CountMatchingJobs(&engine_, *request, response);
       if (failure.has_value() || !request->page_token().empty()) return failure;
-      FindTaskWarnings(&engine_, &letters_, auth::CallerOf(call), TaskAfterCount(*request),
-                       &warnings);
+      failure = FindTaskWarnings(&engine_, &letters_, auth::CallerOf(call),
+                                 TaskAfterCount(*request), &warnings);
+      if (failure.has_value()) return failure;
       if (auto rejection = warnings.Rejection()) return rejection;
       warnings.Report(response->mutable_warnings());
       return std::nullopt;
@@ -294,7 +295,8 @@ class ManageService final : public rpc::Service, public Inspector {
   }
 
   void StartTask(rpc::Call* call, const manage::v1::StartTaskRequest* request, Task* task) {
-    task_thread_.Answer(call, [=, this, warnings = CallWarnings(call)] {
+    task_thread_.Answer(call, [=, this,
+                               warnings = CallWarnings(call, node_->router()->Info().level)] {
       return tasks_.Start(auth::CallerOf(call), call->connection().peer, *request, warnings, task);
     });
   }

@@ -10,11 +10,13 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
 #include "queue/model/pending.h"
 #include "queue/model/workflow.h"
 #include "server/api/message_filter.h"
 #include "server/api/outcome_table.h"
 #include "server/api/validation.h"
+#include "server/engine/warning_log.h"
 #include "server/services/manage/inspection/job_scan.h"
 #include "server/services/manage/tasks/copying_move.h"
 #include "server/services/manage/tasks/outbox_move.h"
@@ -153,7 +155,7 @@ void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const 
   if (ids.empty()) return;
   Command command;
   if (task.spec().action() == manage::v1::TASK_ACTION_RETRY) {
-    command.body = KickJobsCommand{ids};
+    command.body = KickJobsCommand{.jobs = ids, .skips_doubles = !task.spec().kicks_doubles()};
   } else {
     command.body = DeleteJobCommand{ids};
   }
@@ -161,10 +163,16 @@ void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const 
   if (auto failure = WholeFailure(result, ids.size())) batch->failure = std::move(failure);
   for (const ItemOutcome& item : result.outcome.items) {
     ++(item.code == OutcomeCode::kOk ? batch->changed : batch->skipped);
-    if (item.code == OutcomeCode::kOk && task.spec().action() == manage::v1::TASK_ACTION_DELETE) {
-      batch->deleted.push_back(item.job);
-    }
   }
+  if (std::ranges::count(result.outcome.items, OutcomeCode::kWarningRejected, &ItemOutcome::code) ==
+      0)
+    return;
+  NoteWarning(kWarnKickDoublesJob, task.spec().queue());
+  batch->left_behind = Failure{
+      .answer = &AnswerFor(OutcomeCode::kWarningRejected),
+      .message =
+          "Some jobs stay buried, because other jobs with their dedup keys are waiting or running. "
+          "To retry them anyway, use --accept kick_doubles_job. [kick_doubles_job]"};
 }
 
 uint64_t JobsOfQueueOrGroup(const QueryResult& found, JobState state) {

@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/types.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
@@ -54,7 +53,6 @@ struct TaskBatch {
   bool ends_strict_move = false;  // then the failure is final
   // Why the task has left one of the jobs in its queue. A strict move fails with that at its end.
   std::optional<Failure> left_behind;
-  std::vector<JobId> deleted = {};  // by TASK_ACTION_DELETE, even if the batch has failed
 };
 TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task);
 

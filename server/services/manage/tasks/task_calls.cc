@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/monotonic_time.h"
+#include "base/warnings/warning_table.h"
 #include "server/api/request_identity.h"
 #include "server/cluster/members/membership.h"
 #include "server/services/manage/inspection/wall_time.h"
@@ -79,11 +80,14 @@ std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::
   *task->mutable_spec() = spec;
   task->mutable_spec()->set_origin_scope(
       spec.to_origin() ? caller.permissions().ScopeOf(auth::Permission::kEnqueue) : "");
+  task->mutable_spec()->set_kicks_doubles(spec.action() == manage::v1::TASK_ACTION_RETRY &&
+                                          membership_->Get()->level >= kLevelOfLiveKeys &&
+                                          warnings->Accepts(kWarnKickDoublesJob));
   task->set_state(manage::v1::TASK_STATE_RUNNING);
   task->set_creator(caller.name().empty() ? peer : caller.name());
   FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
   if (auto failure = PlanTask(engine_, membership_->Get()->level, task)) return failure;
-  FindTaskWarnings(engine_, &letters_, caller, spec, warnings);
+  if (auto failure = FindTaskWarnings(engine_, &letters_, caller, spec, warnings)) return failure;
   if (auto failure = warnings->Rejection()) return failure;
   const size_t share =
       caller.MayAll(auth::Permission::kManage) ? SIZE_MAX : kRunningTasksPerTenantMax;

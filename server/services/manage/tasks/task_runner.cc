@@ -24,8 +24,6 @@ constexpr int64_t kTaskAdoptionsApartMicros = 100'000;
 constexpr absl::Duration kTaskRetryPause = absl::Seconds(1);
 constexpr absl::Duration kTaskArrivalPause = absl::Milliseconds(100);
 constexpr absl::Duration kTaskRestPerScannedJob = absl::Microseconds(10);
-// A prime, because the ids of one shard are evenly spaced.
-constexpr size_t kTaskDeletionSlots = 65'521;
 
 // A full target, a full disk or a missing leader only delays a task.
 bool EndsTask(const Failure& failure) {
@@ -130,20 +128,6 @@ void TaskRunner::Stop() {
   retry_loop_.Stop();
 }
 
-bool TaskRunner::HasDeleted(JobId job) const {
-  if (!has_deleted_) return false;
-  const absl::MutexLock lock(&mutex_);
-  return deleted_[job.value() % kTaskDeletionSlots] == job;
-}
-
-void TaskRunner::NoteDeleted(const std::vector<JobId>& jobs) {
-  if (jobs.empty()) return;
-  const absl::MutexLock lock(&mutex_);
-  deleted_.resize(kTaskDeletionSlots);
-  for (const JobId job : jobs) deleted_[job.value() % kTaskDeletionSlots] = job;
-  has_deleted_ = true;
-}
-
 void TaskRunner::AdoptTasks(ShardWatch* watch) {
   if (!watch->leads()) return;
   std::vector<manage::v1::Task> tasks;
@@ -184,7 +168,6 @@ std::optional<TaskRunner::Pause> TaskRunner::Advance(ShardId shard, const std::s
   }
   if (IsTaskRunning(task)) {
     const TaskBatch batch = RunTaskBatch(engine_, task);
-    NoteDeleted(batch.deleted);
     const auto record = [&batch, cursor = task.cursor()](manage::v1::Task* stored) {
       RecordBatch(batch, cursor, stored);
     };

@@ -13,7 +13,6 @@
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TASKS_TASK_RUNNER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_TASKS_TASK_RUNNER_H_
 
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
@@ -42,9 +41,6 @@ class TaskRunner {
   void Watch(ShardId shard, LeaderWorkHost* host);
   // Waits for the batches in flight. Cancel the engine first, so that it cannot take long.
   void Stop();
-  // True if a task of this runner has deleted the job. A later job can displace it from a table of
-  // about 65,000.
-  bool HasDeleted(JobId job) const;
 
  private:
   class ShardWatch;
@@ -57,17 +53,14 @@ class TaskRunner {
   void Step(ShardWatch* watch, const std::string& id);
   // nullopt: the task has ended.
   std::optional<Pause> Advance(ShardId shard, const std::string& id);
-  void NoteDeleted(const std::vector<JobId>& jobs);
 
   BlockingEngine* const engine_;
   TaskStore store_;
   std::vector<std::unique_ptr<ShardWatch>> watches_;
-  std::atomic<bool> has_deleted_ = false;  // then deleted_ has its size
 
-  mutable absl::Mutex mutex_;
+  absl::Mutex mutex_;
   bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::set<std::string> adopted_ ABSL_GUARDED_BY(mutex_);  // each has one Step scheduled
-  std::vector<JobId> deleted_ ABSL_GUARDED_BY(mutex_);
 
   LazyLoop retry_loop_{"task-retries"};
   EventLoop loop_{"tasks"};

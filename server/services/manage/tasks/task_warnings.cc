@@ -9,13 +9,13 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/shell_command.h"
 #include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "queue/model/command_warning.h"
 #include "queue/model/job.h"
-#include "server/api/key_rival.h"
 #include "server/api/message_filter.h"
 #include "server/services/manage/inspection/job_scan.h"
 
@@ -25,24 +25,33 @@ namespace {
 constexpr uint32_t kJobsCheckedBeforeTaskMax = 20'000;
 constexpr int kGroupPagesBeforeTaskMax = 10;
 
+struct TaskCheck {
+  absl::Status status = {};
+  bool is_partial = false;  // it has ended at a limit
+};
+
 // Stops when `visit` returns false.
-void VisitSelectedJobs(BlockingEngine* engine, const manage::v1::TaskSpec& spec, JobState state,
-                       absl::FunctionRef<bool(JobView&)> visit) {
+TaskCheck VisitSelectedJobs(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                            JobState state, absl::FunctionRef<bool(JobView&)> visit) {
   const JobListQuery query = {.queue = spec.queue(), .state = state, .after = {}};
   JobMatcher matcher;
-  if (JobMatcher::ParseForList(spec.filter(), query, &matcher) != nullptr) return;
-  if (spec.job_ids().empty()) ScanJobs(engine, query, matcher, kJobsCheckedBeforeTaskMax, visit);
+  if (JobMatcher::ParseForList(spec.filter(), query, &matcher) != nullptr) return {};
+  if (spec.job_ids().empty()) {
+    const JobScan scan = ScanJobs(engine, query, matcher, kJobsCheckedBeforeTaskMax, visit);
+    return {.status = scan.page.status, .is_partial = scan.page.more};
+  }
   for (const uint64_t id : spec.job_ids()) {
     JobQuery by_id = {.job = JobId(id), .failures_max = 1};
     by_id.with_payload = matcher.needs_payload();
     JobResult found = engine->Ask(by_id);
-    if (!found.status.ok()) return;
+    if (!found.status.ok()) return {.status = found.status};
     if (found.jobs.empty()) continue;
     JobView& view = found.jobs.front();
     // An id may belong to any queue, but the caller's permission covers only this one.
     if (view.queue != query.queue || view.job.state != state) continue;
-    if (matcher.Matches(view) && !visit(view)) return;
+    if (matcher.Matches(view) && !visit(view)) break;
   }
+  return {};
 }
 
 // The shard decides, in a dry run with one job of each batch.
@@ -67,20 +76,6 @@ void WarnOfFailedBatches(BlockingEngine* engine, const manage::v1::TaskSpec& spe
   }
 }
 
-void WarnOfRivals(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
-                  CallWarnings* warnings) {
-  const QueueResult found = engine->Ask(QueueQuery{.queue = spec.queue(), .stale = true});
-  if (found.queues.empty() || found.queues.front().dedup_count == 0) return;
-  uint32_t checked = 0;
-  VisitSelectedJobs(engine, spec, JobState::kBuried, [&](JobView& view) {
-    const JobResult whole = engine->Ask(JobQuery{.job = view.job.id, .stale = true});
-    const auto query = whole.jobs.empty() ? std::nullopt : QueryForRivalOf(whole.jobs.front());
-    const std::string detail = query.has_value() ? DescribeRival(view, engine->Ask(*query)) : "";
-    if (!detail.empty()) warnings->Add(kWarnKickDoublesJob, spec.queue(), detail);
-    return whole.status.ok() && detail.empty() && ++checked < kJobsCheckedForRivalsMax;
-  });
-}
-
 // A sentence about the job that the group's ready jobs must not overtake. Empty: there is none.
 std::string DescribeJobLeftBehind(const JobGroupView& group, GroupFailure mode) {
   const auto has = [&group](JobState state) {
@@ -100,66 +95,74 @@ std::string DescribeJobLeftBehind(const JobGroupView& group, GroupFailure mode) 
   return "";
 }
 
-// The sentences of DescribeJobLeftBehind, by group.
-std::map<std::string, std::string> FindGroupsBehindFailures(BlockingEngine* engine,
-                                                            const manage::v1::TaskSpec& spec) {
-  std::map<std::string, std::string> groups;
+// `groups` gets the sentences of DescribeJobLeftBehind, by group.
+TaskCheck FindGroupsBehindFailures(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                                   std::map<std::string, std::string>* groups) {
   const QueueResult found = engine->Ask(QueueQuery{spec.queue()});
-  if (found.queues.empty()) return groups;
+  if (found.queues.empty()) return {.status = found.status};
   const QueueRecord& queue = found.queues.front();
   const GroupFailure mode = queue.options.group_failure;
   const uint64_t left = queue.counts[static_cast<size_t>(JobState::kDelayed)] +
                         queue.counts[static_cast<size_t>(JobState::kBuried)];
-  if (mode == GroupFailure::kNext || left == 0) return groups;
+  if (mode == GroupFailure::kNext || left == 0) return {};
   GroupListQuery query = {
       .queue = spec.queue(), .name = spec.filter().group(), .only_waiting = true, .limit = 1000};
   for (int pages = 0; pages < kGroupPagesBeforeTaskMax; ++pages) {
     const GroupListResult page = engine->Ask(query);
     for (const JobGroupView& group : page.groups) {
       std::string detail = DescribeJobLeftBehind(group, mode);
-      if (!detail.empty()) groups[group.name] = std::move(detail);
+      if (!detail.empty()) (*groups)[group.name] = std::move(detail);
     }
-    if (!page.status.ok() || !page.more) break;
+    if (!page.status.ok() || !page.more) return {.status = page.status};
     query.after = page.last_group;
   }
-  return groups;
+  return {.is_partial = true};
 }
 
-void WarnOfOvertakenJobs(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
-                         CallWarnings* warnings) {
-  const std::map<std::string, std::string> groups = FindGroupsBehindFailures(engine, spec);
-  if (groups.empty()) return;
+absl::Status WarnOfOvertakenJobs(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                                 CallWarnings* warnings) {
+  std::map<std::string, std::string> groups;
+  const TaskCheck listed = FindGroupsBehindFailures(engine, spec, &groups);
   v1::JobFilter filter = spec.filter();
   filter.clear_bound();
   filter.clear_group();
-  if (spec.job_ids().empty() && filter.ByteSizeLong() == 0) {
-    return warnings->Add(kWarnMoveBreaksOrder, spec.queue(), groups.begin()->second);
+  TaskCheck scanned;
+  if (!groups.empty() && spec.job_ids().empty() && filter.ByteSizeLong() == 0) {
+    warnings->Add(kWarnMoveBreaksOrder, spec.queue(), groups.begin()->second);
+  } else if (!groups.empty()) {
+    scanned = VisitSelectedJobs(engine, spec, JobState::kReady, [&](JobView& view) {
+      const auto group = groups.find(view.group);
+      if (group != groups.end()) warnings->Add(kWarnMoveBreaksOrder, spec.queue(), group->second);
+      return group == groups.end();
+    });
   }
-  VisitSelectedJobs(engine, spec, JobState::kReady, [&](JobView& view) {
-    const auto group = groups.find(view.group);
-    if (group != groups.end()) warnings->Add(kWarnMoveBreaksOrder, spec.queue(), group->second);
-    return group == groups.end();
-  });
+  if (listed.is_partial || scanned.is_partial) {
+    warnings->Add(kWarnMoveBreaksOrder, spec.queue(),
+                  "The queue is too large to check this, and has delayed or buried jobs.");
+  }
+  return listed.status.ok() ? scanned.status : listed.status;
 }
 
 }  // namespace
 
-void FindTaskWarnings(BlockingEngine* engine, DeadLetterCensus* letters, const auth::Caller& caller,
-                      const manage::v1::TaskSpec& spec, CallWarnings* warnings) {
+std::optional<Failure> FindTaskWarnings(BlockingEngine* engine, DeadLetterCensus* letters,
+                                        const auth::Caller& caller,
+                                        const manage::v1::TaskSpec& spec, CallWarnings* warnings) {
   if (spec.action() == manage::v1::TASK_ACTION_MOVE && spec.state() == v1::JOB_STATE_READY) {
-    WarnOfOvertakenJobs(engine, spec, warnings);
+    const absl::Status read = WarnOfOvertakenJobs(engine, spec, warnings);
+    if (!read.ok() && warnings->Rejects(kWarnMoveBreaksOrder)) return FailureOf(read);
   }
   if (spec.action() != manage::v1::TASK_ACTION_RETRY || spec.state() != v1::JOB_STATE_BURIED)
-    return;
+    return std::nullopt;
   // A dry run is logged, so a reader may not cause one.
   if (caller.May(auth::Permission::kManage, spec.queue())) {
     WarnOfFailedBatches(engine, spec, warnings);
   }
-  if (caller.May(auth::Permission::kInspect, spec.queue())) WarnOfRivals(engine, spec, warnings);
   // Ids and failure groups name jobs that the caller has seen in this queue.
   if (spec.job_ids().empty() && spec.filter().error_group().empty()) {
     letters->WarnOfQueue(caller, spec.queue(), warnings);
   }
+  return std::nullopt;
 }
 
 }  // namespace holdfast

@@ -170,7 +170,6 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
     found_ = {.exists = !read.queues.empty(), .now = read.now};
     if (found_.exists) {
       found_.options = read.queues[0].options;
-      found_.jobs_with_ttl = read.queues[0].ttl_count;
       NotePastUse(read.queues[0], &found_);
       revision_ = RevisionOf(read.queues[0]);
     }

@@ -60,7 +60,6 @@ struct QueueDraft {
   QueueOptions options = {};
   uint32_t fields = 0;  // the options that the edit has set
   std::optional<PushSettings> push = std::nullopt;
-  uint64_t jobs_with_ttl = 0;  // when it was read
   bool has_had_jobs = false;
   // Within the last hour, as far as its counts show. Pollers without a name are never listed.
   bool may_have_had_workers = false;
