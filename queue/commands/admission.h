@@ -8,6 +8,11 @@
 //   kDuplicateOfCancelledJob  the job is a duplicate, but its key's job was removed after its start
 //                             (KeyNote). A job with DedupScope::kWindow is exempt
 //
+// No guard applies to a follow-up, an arrival, a tick or a job of a series. Unless it is a child,
+// it begins buried and without its key instead: for kDelayBeyondTtl unless it is a retry, and else
+// for kDuplicateOfCancelledJob unless it is a tick. For the latter, a release also buries a pending
+// job.
+//
 // A *whole* enqueue adds all its jobs or none. If one would be refused, the outcome has no items,
 // no queue or batch is created, and no request id remembers it. Its code is the first that applies:
 //
@@ -32,8 +37,24 @@
 namespace holdfast {
 
 inline bool ExpiresBeforeDue(const JobSpec& spec, const QueueRecord& queue) {
-  return spec.delay != LogDuration() && FirstWaitOf(spec).OutlastsTtl(queue.options.ttl);
+  if (spec.delay == LogDuration() || spec.buried) return false;
+  const bool has_max_delay = !spec.dedup_key.empty() && spec.on_repeat == OnRepeat::kReplace;
+  const FirstWait wait = has_max_delay ? FirstWaitOf(spec) : FirstWait{spec.delay, spec.ttl};
+  return wait.OutlastsTtl(queue.options.ttl);
 }
+
+inline constexpr FailureText kWhyExpiresBeforeDue = {
+    .type = "DelayBeyondTtl",
+    .message = "the job would have expired before it was due, because its ttl includes its delay"};
+
+inline bool RepeatsCancelledJob(const JobSpec& spec, const KeyOwner& owner) {
+  return owner.was_cancelled && !owner.is_replaced && spec.dedup_scope != DedupScope::kWindow;
+}
+inline constexpr FailureText kWhyRepeatsCancelledJob = {
+    .type = "DuplicateOfCancelledJob",
+    .message =
+        "a job with this dedup key was removed after its start; kick this job if that work was not "
+        "done"};
 
 // The guard that refuses a job which would be added, if any.
 inline std::optional<WarningCause> GuardOfNewJob(const QueueRecord& queue, const JobSpec& spec,
@@ -51,8 +72,7 @@ inline std::optional<WarningCause> GuardOfNewJob(const QueueRecord& queue, const
 // The same for a duplicate.
 inline std::optional<WarningCause> GuardOfRepeat(const JobSpec& spec, const KeyOwner& owner,
                                                  Rejections guards) {
-  if (owner.was_cancelled && spec.dedup_scope != DedupScope::kWindow &&
-      guards.Guards(WarningCause::kDuplicateOfCancelledJob)) {
+  if (RepeatsCancelledJob(spec, owner) && guards.Guards(WarningCause::kDuplicateOfCancelledJob)) {
     return WarningCause::kDuplicateOfCancelledJob;
   }
   return std::nullopt;

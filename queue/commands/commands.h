@@ -116,12 +116,12 @@ struct EnqueueTerms {
   Kinship kin = {};  // of a child, whose parent is that in its key
   bool awaits_descendants = false;
   Rejections guards = {};
+  bool is_tick = false;
 };
 // One new job.
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms = {});
-// A job that no guard can stop, because its sender has moved on. From kLevelOfGuards on, it begins
-// buried and without its key if its delay outlasts its ttl, unless it is a child or a retry.
+// A job that no guard can stop, because its sender has moved on. It may begin buried (admission.h).
 ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                              const EnqueueTerms& terms = {});
 // The job begins buried, with a failure record that says why. It has no dedup key, so it cannot

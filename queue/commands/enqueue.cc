@@ -332,7 +332,7 @@ GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  const auto& [batch, arrival, caps, kin, awaits_descendants, guards] = terms;
+  const auto& [batch, arrival, caps, kin, awaits_descendants, guards, is_tick] = terms;
   ItemOutcome item;
   if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;
@@ -403,16 +403,18 @@ ItemOutcome EnqueueBuried(QueueState* queue, JobSpec spec, const FailureText& wh
 
 ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                              const EnqueueTerms& terms) {
-  const bool is_retry = terms.arrival != nullptr && terms.arrival->is_retry;
-  if (!ExpiresBeforeDue(spec, queue->record) || !terms.kin.empty() || is_retry ||
-      machine->globals.level() < kLevelOfGuards) {
-    return EnqueueOne(queue, spec, machine, terms);
+  if (terms.kin.empty() && machine->globals.level() >= kLevelOfGuards) {
+    const bool is_retry = terms.arrival != nullptr && terms.arrival->is_retry;
+    if (ExpiresBeforeDue(spec, queue->record) && !is_retry) {
+      return EnqueueBuried(queue, spec, kWhyExpiresBeforeDue, machine, terms);
+    }
+    if (!terms.is_tick && !spec.dedup_key.empty() && IsValidSpec(spec) &&
+        RepeatsCancelledJob(spec,
+                            FindKeyOwner(queue, spec, Joins{IsStrict(terms.batch)}, machine))) {
+      return EnqueueBuried(queue, spec, kWhyRepeatsCancelledJob, machine, terms);
+    }
   }
-  constexpr FailureText kWhy = {
-      .type = "DelayBeyondTtl",
-      .message =
-          "the job would have expired before it was due, because its ttl includes its delay"};
-  return EnqueueBuried(queue, spec, kWhy, machine, terms);
+  return EnqueueOne(queue, spec, machine, terms);
 }
 
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {

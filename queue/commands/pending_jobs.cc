@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/mutant.h"
+#include "queue/commands/admission.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
 #include "queue/model/pending.h"
@@ -39,6 +40,16 @@ void InheritFromReplaced(const Job& replaced, LogDuration max_delay, Job* job) {
   job->created = replaced.created;
 }
 
+// Its producer may have committed, so the job must not vanish as a duplicate.
+ItemOutcome BuryPending(QueueState* queue, JobNode* node, MachineParts* machine) {
+  Lifecycle& lifecycle = machine->lifecycle;
+  lifecycle.Unlink(queue, node);
+  lifecycle.FreeKey(queue, &node->job);
+  lifecycle.RecordFailure(queue, &node->job, FailureCause::kBuried, kWhyRepeatsCancelledJob);
+  lifecycle.Bury(queue, node, BuriedReason::kByWorker);
+  return {.state = JobState::kBuried, .job = node->job.id, .due = {}};
+}
+
 ItemOutcome ReleasePending(QueueState* queue, JobNode* node, ReleasedBy by, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   Job& job = node->job;
@@ -48,6 +59,7 @@ ItemOutcome ReleasePending(QueueState* queue, JobNode* node, ReleasedBy by, Mach
   spec.delay = std::max(job.created + job.delay, machine->now()) - machine->now();
   KeyOwner owner =
       spec.dedup_key.empty() ? KeyOwner() : FindKeyOwner(queue, spec, Joins::kNoBatch, machine);
+  if (RepeatsCancelledJob(spec, owner)) return BuryPending(queue, node, machine);
   const bool has_timed_out = by == ReleasedBy::kTimeout;
   const bool is_outdated = owner.id > job.id;
   if (owner.id != JobId() && (!owner.is_replaced || (has_timed_out && is_outdated))) {

@@ -93,7 +93,7 @@ Outcome Execute(const TickCommand& command, MachineParts* machine) {
     if (spec.on_repeat == OnRepeat::kKeep && spec.dedup_window == LogDuration()) {
       spec.dedup_window = queue->record.options.dedup_window;
     }
-    const ItemOutcome item = EnqueueUnguarded(queue, spec, machine);
+    const ItemOutcome item = EnqueueUnguarded(queue, spec, machine, {.is_tick = true});
     outcome.items.push_back(item);
     outcome.code = item.code;
     if (item.code != OutcomeCode::kOk) return outcome;
