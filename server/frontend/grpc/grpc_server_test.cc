@@ -460,8 +460,8 @@ TEST_F(GrpcServerTest, ListJobsPagesWithTheKeyOfTheLastJob) {
 TEST_F(GrpcServerTest, UpdateQueueSetsExactlyTheNamedOptions) {
   PutQueueOptionsCommand put;
   engine_.on_command = [&](const DecodedCommand& decoded) {
-    put = std::get<PutQueueOptionsCommand>(decoded.command.body);
-    put.queue = {};  // its bytes do not outlive this
+    const auto& configure = std::get<ConfigureQueueCommand>(decoded.command.body);
+    put = {.queue = {}, .options = configure.options, .fields = configure.fields};
     return ExecuteResult();
   };
   engine_.on_query = [](const Query& query) {

@@ -11,7 +11,6 @@
 #include "server/auth/caller.h"
 #include "server/services/basic/basic_messages.h"
 #include "server/services/calls/unary.h"
-#include "server/services/jobs/worker_warnings.h"
 
 namespace holdfast {
 namespace {
@@ -121,28 +120,7 @@ grpc::Status ReserveStream::Open(const rpc::Received& received) {
                                                .holder = holder_,
                                                .version = "basic API"});
   }
-  CheckQueues();
   return grpc::Status::OK;
-}
-
-// The warnings go only to the node's log, unless the caller's header rejects them.
-void ReserveStream::CheckQueues() {
-  v1::Subscribe subscription;
-  subscription.mutable_queues()->Add(queues_.begin(), queues_.end());
-  subscription.set_max_held_jobs(static_cast<uint32_t>(slots_.free()));
-  if (MayRejectWorker(call_)) reserve_at_ = write_at_ = kNever;
-  const auto checked = [this, alive = std::weak_ptr(alive_)](const CallWarnings& warnings) {
-    if (alive.expired()) return;
-    WarningMessages unsent;
-    if (const std::optional<Failure> rejection = warnings.Rejection()) {
-      End(Phase::kExtending, rejection->ToGrpc());
-    } else {
-      warnings.Report(&unsent);
-    }
-    if (reserve_at_ == kNever) reserve_at_ = write_at_ = MonotonicTime();
-    Advance();
-  };
-  FindWorkerWarnings(callers_engine_, call_, subscription, checked);
 }
 
 void ReserveStream::Advance() {

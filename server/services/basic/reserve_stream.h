@@ -44,7 +44,6 @@ class ReserveStream final : private rpc::Observer, private LastingCall {
   ReserveStream(const CallEnvironment* environment, rpc::Call* call);
 
   grpc::Status Open(const rpc::Received& received);
-  void CheckQueues();
 
   // Does all that is due. Every event ends with it.
   void Advance();
