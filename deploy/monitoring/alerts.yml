@@ -552,15 +552,6 @@ groups:
             `holdfast problems` names the subscriber and its last error. Fix the receiver, and then retry the
             failed jobs. Subscribers that already have a job do not get it again.
 
-      - alert: HoldfastWorkerOnTopic
-        expr: max by (job, namespace) (holdfast_problems{kind="worker_on_topic"}) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "A worker of {{ $labels.job }} takes jobs away from a topic's subscribers."
-          description: >-
-            `holdfast problems` names the topic, and `holdfast workers` lists the workers. Subscribe a queue
-            to the topic, and move the worker to that queue.
-
       - alert: HoldfastBackupTooOld
         expr: time() - (max by (job, namespace) (holdfast_last_backup_timestamp_seconds) > 0) > 26 * 3600
         for: 5m

@@ -331,15 +331,10 @@ tests:
       - {series: 'holdfast_queue_alert_age_seconds{queue="urgent"}', values: '60x50'}
       - {series: 'holdfast_queue_alert_age_seconds{queue="nightly"}', values: '86400x50'}
       - {series: 'holdfast_queue_paused{queue="paused"}', values: '1x50'}
-      - {series: 'holdfast_problems{job="bad",kind="worker_on_topic"}', values: '0x40 1x10'}
-      - {series: 'holdfast_problems{job="good",kind="worker_on_topic"}', values: '1x15 0x35'}
     promql_expr_test:
       - expr: sum by (subscriber) (ALERTS{alertname="HoldfastSubscriberLate",alertstate="firing"})
         eval_time: 45m
         exp_samples: [{labels: '{subscriber="bad"}', value: 2}]
-      - expr: sum by (job) (ALERTS{alertname="HoldfastWorkerOnTopic",alertstate="firing"})
-        eval_time: 45m
-        exp_samples: [{labels: '{job="bad"}', value: 1}]
 
   # In a placed cluster, only one node may report a problem. Short ones do not alert.
   - interval: 1m

@@ -105,6 +105,8 @@ struct ReserveRequest {
   bool notes_start = false;  // as in a ReserveCommand
   uint32_t turn = 0;         // the same; the router sets it
   bool knows_waits = false;  // the same
+  // The leader's own, for the subscribers of its only queue. No other gets a topic's jobs.
+  bool for_push = false;
 };
 
 // Its views point into `request`. `level`: that of the shard.

@@ -33,6 +33,7 @@ GoldenLines CommandsBesideWorkflows() {
   const std::string push = EncodePushSettings(
       {.subscribers = {{"app", "http://localhost/", "", {}, {{"own", LogTime::FromMicros(5)}}},
                        {"copy", "", "sms"}},
+       .timeout = LogDuration::Seconds(10),
        .secrets = {{"key"}},
        .send_attributes = true,
        .no_retry_statuses = {404, 410},

@@ -141,7 +141,8 @@ GoldenLines GoldenLevel8Commands() {
   lines.emplace_back("command.update_group_max_jobs", EncodeCommand({{}, cap}));
   const SettlePushCommand chained = {.is_unsent = true, .next = {JobId(35), LeaseToken(9)}};
   lines.emplace_back("command.settle_push_chained", EncodeCommand({{}, chained}));
-  const std::string fixed_pace = EncodePushSettings({.pace = PushPace::kFixed});
+  const std::string fixed_pace =
+      EncodePushSettings({.timeout = LogDuration::Seconds(10), .pace = PushPace::kFixed});
   lines.emplace_back(
       "command.configure_fixed_pace",
       EncodeCommand({{}, ConfigureQueueCommand{.queue = "mail", .push = fixed_pace}}));

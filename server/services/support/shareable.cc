@@ -31,7 +31,7 @@ constexpr char kWithheld[] = "(withheld)";
 constexpr std::string_view kShareableQueueProblems[] = {
     "outbox_stuck", "queue_buried", "queue_expiring", "queue_failing", "queue_groups_paused",
     "queue_groups_stopped", "queue_growing", "queue_held", "queue_late", "queue_no_workers",
-    "worker_blocked", "group_suspended", "workflow_stranded", "queue_unmatched", "worker_on_topic",
+    "worker_blocked", "group_suspended", "workflow_stranded", "queue_unmatched",
     "workers_too_old", "queue_awaits_answers", "queue_dead_letters"};
 
 // The events of libraries are absent, because they may quote headers, requests and stored keys.
