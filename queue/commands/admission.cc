@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "queue/commands/commands.h"
+#include "queue/commands/restored_keys.h"
 #include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 
@@ -135,7 +136,7 @@ class WholeTrial {
 
   std::optional<Outcome> Run() {
     // Expired jobs end here, before the room is counted.
-    for (const JobSpec& spec : command_.jobs) OwnerOf(spec);
+    for (const JobSpec& spec : command_.jobs) OwnerOf(AsJudged(spec));
     if (queue_ != nullptr && HasLimits(queue_->record)) room_.emplace(*queue_);
     for (size_t place = 0; place < command_.jobs.size(); ++place) {
       if (std::optional<Outcome> refusal = Try(place)) return refusal;
@@ -153,19 +154,28 @@ class WholeTrial {
     return !spec.dedup_key.empty() && command_.pending.none();
   }
 
+  bool IsRestored(const JobSpec& spec) const {
+    return !spec.restore_key.empty() && command_.pending.none();
+  }
+  // Only its restore key can make a restored job a duplicate.
+  JobSpec AsJudged(const JobSpec& spec) const {
+    return IsRestored(spec) ? SpecOfRestoreKey(spec) : spec;
+  }
+
   KeyOwner OwnerOf(const JobSpec& spec) const {
     if (queue_ == nullptr || !UsesKey(spec) || !IsValidSpec(spec)) return {};
     return FindKeyOwner(queue_, spec, joins_, machine_);
   }
 
   std::optional<Outcome> Try(size_t place) {
-    const JobSpec& spec = command_.jobs[place];
-    if (!IsValidSpec(spec) || spec.past.has_value() || (spec.buried && !command_.pending.none())) {
+    const JobSpec spec = AsJudged(command_.jobs[place]);
+    if (!IsValidSpec(spec) || !IsValidSpec(command_.jobs[place]) || spec.past.has_value() ||
+        (spec.buried && !command_.pending.none())) {
       return Refused(OutcomeCode::kInvalidArgument);
     }
     std::optional<JobLoad> replaced;
     if (const auto earlier = added_by_key_.find(spec.dedup_key); earlier != added_by_key_.end()) {
-      const JobSpec& other = *earlier->second;
+      const JobSpec other = AsJudged(command_.jobs[earlier->second]);
       if (IsDuplicateInCommand(spec, other)) return std::nullopt;
       if (!other.buried) replaced = JobLoad{other.payload_size_bytes, other.group, true};
     } else if (const KeyOwner owner = OwnerOf(spec); owner.is_replaced) {
@@ -175,11 +185,12 @@ class WholeTrial {
     }
     if (const auto cause = GuardOf(spec)) return RefusedByGuard(*cause);
     if (room_.has_value()) room_->Add(place, spec, replaced);
-    if (UsesKey(spec) && place + 1 < command_.jobs.size()) added_by_key_[spec.dedup_key] = &spec;
+    if (UsesKey(spec) && place + 1 < command_.jobs.size()) added_by_key_[spec.dedup_key] = place;
     return std::nullopt;
   }
 
   std::optional<WarningCause> GuardOf(const JobSpec& spec) const {
+    if (IsRestored(spec)) return std::nullopt;
     if (queue_ != nullptr) return GuardOfNewJob(queue_->record, spec, machine_->rejects);
     return GuardOfNewJob(QueueRecord(), spec, machine_->rejects);
   }
@@ -202,7 +213,7 @@ class WholeTrial {
   MachineParts* const machine_;
   const Joins joins_;
   std::optional<RoomTrial> room_;
-  std::map<std::string_view, const JobSpec*> added_by_key_;
+  std::map<std::string_view, size_t> added_by_key_;  // places in the command
 };
 
 }  // namespace

@@ -156,7 +156,7 @@ bool IsQueueFull(OutcomeCode code) {
   return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
 }
 
-// The caps apply even in a whole enqueue, whose admission knows nothing of restore keys.
+// The caps apply even in a whole enqueue, because a job without room must not claim its key.
 ItemOutcome EnqueueRestored(QueueState* queue, const JobSpec& spec, BatchNode* batch,
                             MachineParts* machine) {
   ItemOutcome item;

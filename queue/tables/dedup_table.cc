@@ -3,6 +3,13 @@
 #include "base/check.h"
 
 namespace holdfast {
+namespace {
+
+// A restored job can have a second entry, for its restore key. The map has that under a number
+// that no job has, so all other entries keep their short keys.
+JobId SecondSlotOf(JobId job) { return JobId(~job.value()); }
+
+}  // namespace
 
 DedupTable DedupTable::Cold(uint64_t members) {
   DedupTable table;
@@ -21,7 +28,10 @@ const DedupTable::Item* DedupTable::Find(std::string_view key) const {
 }
 
 const DedupTable::Item& DedupTable::At(SetKey place) const {
-  const auto it = by_job_.find(JobId(place.id));
+  auto it = by_job_.find(JobId(place.id));
+  if (it == by_job_.end() || PlaceOf(it->second->second) != place) {
+    it = by_job_.find(SecondSlotOf(JobId(place.id)));
+  }
   CHECK(it != by_job_.end());
   return *it->second;
 }
@@ -29,15 +39,21 @@ const DedupTable::Item& DedupTable::At(SetKey place) const {
 void DedupTable::Insert(std::string_view key, const Entry& entry) {
   const auto [it, inserted] = by_key_.emplace(std::string(key), entry);
   CHECK(inserted);
-  const bool new_job = by_job_.emplace(entry.job, &*it).second;
-  CHECK(new_job);
+  const bool has_slot = by_job_.emplace(entry.job, &*it).second ||
+                        by_job_.emplace(SecondSlotOf(entry.job), &*it).second;
+  CHECK(has_slot);
 }
 
 SetKey DedupTable::Erase(std::string_view key) {
   const auto it = by_key_.find(key);
   CHECK(it != by_key_.end());
   const SetKey place = PlaceOf(it->second);
-  by_job_.erase(it->second.job);
+  const auto first = by_job_.find(it->second.job);
+  if (first != by_job_.end() && first->second == &*it) {
+    by_job_.erase(first);
+  } else {
+    by_job_.erase(SecondSlotOf(it->second.job));
+  }
   by_key_.erase(it);
   return place;
 }

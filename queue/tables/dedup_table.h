@@ -50,7 +50,7 @@ class DedupTable {
   // The entry of a hot place.
   const Item& At(SetKey place) const;
 
-  // A new member. REQUIRES: neither key nor job has an entry.
+  // A new member. REQUIRES: the key has no entry, and the job at most one, in another place.
   void Add(std::string_view key, JobId job, LogTime expires, LogTime window_end, KeyNote note);
   // A cold member comes into memory. REQUIRES: not in memory.
   void Load(const DedupRecord& record);
