@@ -47,7 +47,10 @@ OutcomeCode CheckEndedLease(const LeaseRef& lease, LeaseTest test, JobNode* node
       DisownLapsedLease(lease.token, node, machine) == OutcomeCode::kJobNotFound) {
     return OutcomeCode::kJobNotFound;
   }
-  if (test.rule == LeaseRule::kLatest) return CheckLateLease(lease.token, node, machine);
+  if (test.rule == LeaseRule::kLatest) {
+    const OutcomeCode code = CheckLateLease(lease.token, node, machine);
+    if (code != OutcomeCode::kLeaseInvalid) return code;
+  }
   if (test.rule == LeaseRule::kIssued) return CheckIssuedToken(lease.token, node, machine);
   return test.lapsed == IfLapsed::kAccept ? CheckLapsedLease(lease.token, node, machine)
                                           : OutcomeCode::kLeaseInvalid;
@@ -181,7 +184,7 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
       machine->notices.NoteSettled(job);
       machine->tables.queues.TimesOf(queue).run.Add(machine->now() - StartOfLease(job));
     }
-    if (command.rule == LeaseRule::kValid) RetieLapsedJob(queue, node, machine);
+    if (command.rule != LeaseRule::kIssued) RetieLapsedJob(queue, node, machine);
     ++queue->done_jobs;
     if (!command.results.empty()) exit.result = command.results[place];
     lifecycle.Finish(queue, node, exit);

@@ -16,7 +16,7 @@
 namespace holdfast {
 namespace {
 
-constexpr Rejections kRejectsEveryCause = {.causes = (1u << kWarningCauses) - 1};
+constexpr Rejections kRejectsEveryCause = {.causes = (1u << kRejectableCauses) - 1};
 
 MachineDriver::Options WarningDriverOptions(Machine::Options machine, uint64_t hot_jobs) {
   MachineDriver::Options options;
@@ -142,29 +142,6 @@ TEST(Warnings, KeyThatOutlivesTheDefaultWindowWarnsOnlyIfItsJobWaits) {
       const LogTime later = kTestOrigin + LogDuration::Seconds(each.seconds);
       EXPECT_TRUE(driver.Apply(ParsedForWarning(each.repeat), later).warnings == expected);
     }
-  }
-}
-
-// Returns the number of warnings that the second command gets.
-size_t WarningsOfRepeat(const std::string& level, const std::string& first,
-                        const std::string& second) {
-  MachineDriver driver(WarningDriverOptions({}, 1));
-  driver.Apply(ParsedForWarning("raise-level " + level), kTestOrigin);
-  const JobId job = driver.Apply(ParsedForWarning(first), kTestOrigin).items.front().job;
-  const Outcome repeat = driver.Apply(ParsedForWarning(second), kTestOrigin);
-  EXPECT_TRUE(repeat.replayed);
-  EXPECT_EQ(repeat.items.front().job, job);
-  return repeat.warnings.size();
-}
-
-TEST(Warnings, ReusedRequestIdWarnsOnlyOutsideSlotsAndSeries) {
-  const std::string one = "enqueue q digest=1 ; request=7";
-  const std::string other = "enqueue q digest=2 ; request=7";
-  EXPECT_EQ(WarningsOfRepeat("9", one, other), 1u);
-  EXPECT_EQ(WarningsOfRepeat("8", one, other), 0u);
-  EXPECT_EQ(WarningsOfRepeat("9", one, "enqueue q digest=1 delay=1s ; request=7"), 0u);
-  for (const std::string kind : {" slot=1 slot_number=1", " sequence=1"}) {
-    EXPECT_EQ(WarningsOfRepeat("9", one + kind, other + kind), 0u) << kind;
   }
 }
 

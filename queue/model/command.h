@@ -148,7 +148,7 @@ struct DeleteCommand {
   LeaseRule rule = LeaseRule::kValid;
   // Also accepts a lease that IsLapsedLease. A release, a bury or a Complete that fails or buries
   // takes that right away, even if it is refused. A buried job counts in its batch as if it had
-  // been kicked first. Ignored unless the rule is kValid.
+  // been kicked first. Ignored with the rule kIssued.
   bool accepts_lapsed = false;
 };
 

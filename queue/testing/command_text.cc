@@ -657,7 +657,9 @@ std::string SpecText(const JobSpec& spec) {
          WordIf(spec.buried, "begins", "buried") +
          WordIf(spec.past.has_value(), "past", PastText(spec.past.value_or(JobPast()))) +
          WordIf(spec.payload_size_bytes != 0, "bytes", std::to_string(spec.payload_size_bytes)) +
-         WordIf(spec.payload_digest != 0, "digest", std::to_string(spec.payload_digest));
+         WordIf(spec.payload_digest != 0, "digest", std::to_string(spec.payload_digest)) +
+         WordIf(!spec.restore_key.empty(), "restore", std::string(spec.restore_key)) +
+         WordIf(spec.content_digest != 0, "content", std::to_string(spec.content_digest));
 }
 
 JobSpec ReadSpec(CommandWords* words) {
@@ -677,6 +679,8 @@ JobSpec ReadSpec(CommandWords* words) {
   if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
   spec.payload_size_bytes = static_cast<uint32_t>(words->Number("bytes", 0));
   spec.payload_digest = words->Number("digest", 0);
+  spec.restore_key = Intern(words->Named("restore").value_or(""));
+  spec.content_digest = words->Number("content", 0);
   const std::optional<std::string> unique = words->Named("unique");
   if (unique == "waiting") spec.dedup_scope = DedupScope::kWaiting;
   if (unique == "naming") spec.dedup_scope = DedupScope::kNaming;
@@ -728,6 +732,7 @@ std::string CommandText(const Command& command) {
     identity += " edits=" + std::to_string(enqueue->edits.value());
   }
   identity += std::visit([](const auto& body) { return ConditionWords(body); }, command.body);
+  identity += SwitchWords(command);
   if (identity.empty()) return text;
   return text + " ;" + identity;
 }
@@ -762,10 +767,13 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
     enqueue->pending = {LeaseToken(identity.Number("pending", 0)), identity.Duration("timeout")};
     enqueue->edits = JobId(identity.Number("edits", 0));
   }
-  if (body.has_value()) std::visit([&](auto& c) { ReadConditionWords(&identity, &c); }, *body);
+  if (body.has_value()) {
+    command.body = *body;
+    std::visit([&](auto& c) { ReadConditionWords(&identity, &c); }, command.body);
+    ReadSwitchWords(&identity, &command);
+  }
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;
   if (!error->empty()) return std::nullopt;
-  command.body = *body;
   return command;
 }
 

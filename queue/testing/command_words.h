@@ -139,6 +139,25 @@ std::string SpecText(const JobSpec& spec);
 JobSpec ReadSpec(CommandWords* words);
 FailureText ReadFailureWords(CommandWords* words);
 
+// Calls `use(word, flag)` if the body has a switch.
+template <class Body, class Use>
+void WithSwitch([[maybe_unused]] Body& c, [[maybe_unused]] Use use) {
+  if constexpr (requires { c.accepts_lapsed; }) use("lapsed", c.accepts_lapsed);
+  if constexpr (requires { c.backs_off; }) use("back-off", c.backs_off);
+  if constexpr (requires { c.is_exhausted; }) use("exhausted", c.is_exhausted);
+  if constexpr (requires { c.skips_doubles; }) use("skip-doubles", c.skips_doubles);
+  if constexpr (requires { c.ends_only_holds; }) use("only-holds", c.ends_only_holds);
+  if constexpr (requires { c.awaits_leases; }) use("await-leases", c.awaits_leases);
+  if constexpr (requires { c.extends_ttl; }) use("extend-ttl", c.extends_ttl);
+  if constexpr (requires { c.keeps_order; }) use("keep-order", c.keeps_order);
+}
+
+// The words of feature level 10 after the semicolon: a command's switch, and an enqueue's guards.
+std::string SwitchWords(const Command& command);
+void ReadSwitchWords(CommandWords* words, Command* command);
+// A guard's name, or the number of another cause.
+std::string GuardText(WarningCause cause);
+
 // REQUIRES: the command has a batch.
 std::string TravelText(const EnqueueCommand& c);
 std::string TravelText(const CompleteCommand& c);

@@ -68,7 +68,8 @@ class OraclePair {
   std::string Step(const TimedCommand& timed) {
     const auto* const configure = std::get_if<ConfigureQueueCommand>(&timed.command.body);
     const bool delays = configure != nullptr && configure->delay_change.has_value();
-    const bool retimes = delays || (configure != nullptr && configure->retimes_ttl);
+    const bool retimes =
+        delays || (configure != nullptr && (configure->retimes_ttl || configure->extends_ttl));
     const TimedCommand expire = {{{}, ExpireCommand{.max = 3}}, timed.now};
     // The pass and the cancel of a batch race for the members, and either may end them.
     const bool races =
@@ -342,6 +343,10 @@ class OraclePair {
     for (const auto& [id, job] : oracle_.jobs()) {
       Job found;
       if (!driver_.FindJob(id, &found)) return "job " + std::to_string(id.value()) + " is lost";
+      const LeaseToken latest(found.token.value() - found.undelivered);
+      if (oracle_.LapsedTokenOf(job) != (IsLapsedLease(found, latest) ? latest : LeaseToken())) {
+        return "job " + std::to_string(id.value()) + " has another lapsed lease";
+      }
       driver_.Drain();
       const std::string wrong = CompareFailures(id);
       if (!wrong.empty()) return wrong;

@@ -192,8 +192,14 @@ bool Oracle::IsOpen(const QueueRecord& queue) const {
 
 // --- Moves of one job.
 
+void Oracle::EndHandOut(Job* job) {
+  if (job->state != JobState::kReserved) return;
+  job->undelivered = 0;
+  lapsed_.erase(job->id);
+}
+
 void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back) {
-  if (job->state == JobState::kReserved) job->undelivered = 0;
+  EndHandOut(job);
   job->last_try = false;
   job->buried_reason = BuriedReason::kNone;
   job->flow.is_suspended = 0;
@@ -203,7 +209,7 @@ void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back) {
 }
 
 void Oracle::BuryJob(Job* job, BuriedReason reason) {
-  if (job->state == JobState::kReserved) job->undelivered = 0;
+  EndHandOut(job);
   job->last_try = false;
   job->state = JobState::kBuried;
   job->flow.is_suspended = 0;
@@ -213,12 +219,16 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
   FailInBatch(job);
   news_.push_back({job->id, JobNews::Kind::kBuried});
-  const bool is_letter = !IsInWorkflow(*job) && reason != BuriedReason::kByWorker;
+  bool is_letter = !IsInWorkflow(*job) && reason != BuriedReason::kByWorker;
   const bool stops = HasGroup(*job) && QueueOf(*job)->options.group_failure == GroupFailure::kStop;
+  if (is_letter && stops && level_ >= FeatureLevel(10)) {
+    if (!QueueOf(*job)->options.dead_letter_queue.empty()) Use("stopped group keeps its job");
+    is_letter = false;
+  }
   const bool fails =
       (IsChild(*job) || job->flow.has_on_abort != 0) && job->kin.stays_buried == 0 && !stops;
   const bool awaits_kick =
-      level_ >= FeatureLevel(9) && IsInWorkflow(*job) && job->key_scope == DedupScope::kDone;
+      level_ >= FeatureLevel(IsInWorkflow(*job) ? 9 : 10) && job->key_scope == DedupScope::kDone;
   if (!IsChild(*job) && !IsNamedByKey(*job) && !(fails && KeepsKeyForCleanup(*job)) && !awaits_kick)
     FreeKey(job);
   if (IsChild(*job) && !fails) Use("child stays buried");
@@ -274,23 +284,6 @@ void Oracle::Return(Job* job) {
   MakeReadyOrDelayed(job, delay);
 }
 
-void Oracle::KickJob(Job* job) {
-  ++job->kicks;
-  if (level_ >= FeatureLevel(8) && IsSuspended(*job) && job->kin.open_children > 0) {
-    job->flow.resends_children = 1;
-  }
-  if (job->state == JobState::kBuried) {
-    Unbury(job);
-    job->attempts = job->failures = job->losses = 0;
-    // Else it would be buried again at once.
-    if (job->expires <= now_) {
-      job->expires = LogTime::Never();
-      job->has_own_ttl = level_ >= FeatureLevel(7);
-    }
-  }
-  MakeReadyOrDelayed(job, LogDuration());
-}
-
 void Oracle::EndLease(const Job& job, Machine::EndedLease::Why why) {
   ended_.push_back({job.id, job.token, job.holder, why});
 }
@@ -333,6 +326,7 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
   now_ = now;
   scope_ = command.scope;
   in_series_ = command.request.in_series();
+  guards_ = command.rejects;
   report_ = report;
   pushed_ = JobId();
   const std::vector<JobId> ready_before = ReadyJobs();
@@ -449,7 +443,13 @@ Outcome Oracle::Do(const DeleteCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
     OutcomeCode why;
-    if (const Job* job = Settling(command.rule, lease, &why); job != nullptr) {
+    const bool may_lapse = command.accepts_lapsed && command.rule != LeaseRule::kIssued;
+    Job* job = may_lapse ? LeasedOrLapsed(lease, &why) : nullptr;
+    if (job != nullptr && IsBuried(*job) && !IsAwaitedByBatch(*job)) Unbury(job);
+    if (job == nullptr || job->state == JobState::kReserved) {
+      job = Settling(command.rule, lease, &why);
+    }
+    if (job != nullptr) {
       if (job->state != JobState::kReserved || job->token == lease.token) Settled(*job);
       const ResultView result = results.empty() ? ResultView() : results[outcome.items.size()];
       Finish(lease.job, Ending::kDone,
@@ -485,6 +485,7 @@ Outcome Oracle::Do(const DeleteJobCommand& command) {
 }
 
 ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& lease) {
+  Disown(lease);
   OutcomeCode why;
   Job* job = Settling(command.rule, lease, &why);
   if (job == nullptr) return Refused(lease.job, why);
@@ -501,7 +502,13 @@ ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& le
     QueueOf(*job)->total_failed += level_ >= FeatureLevel(5);
     Fail(job, command.delay);
   } else if (command.mode == ReleaseMode::kReturn || command.delay.has_value()) {
-    MakeReadyOrDelayed(job, command.delay.value_or(LogDuration()));
+    const int64_t costly = int64_t{job->attempts} - job->failures - job->losses - 2;
+    LogDuration backoff;
+    if (command.backs_off && !is_late && costly > 0) {
+      backoff = Backoff(RetryOf(*job), static_cast<uint32_t>(costly));
+      if (backoff > LogDuration() && !command.delay.has_value()) Use("release backs off");
+    }
+    MakeReadyOrDelayed(job, command.delay.value_or(backoff));
   }
   HoldGroup(command.hold_group, job);
   return Done(*job);
@@ -535,7 +542,7 @@ Outcome Oracle::Do(const TouchCommand& command) {
     if (command.new_token) {
       Settled(*job);
       job->token = LeaseToken(job->token.value() + 1);
-      job->undelivered = 0;
+      EndHandOut(job);
       ++job->reserves;
     }
     if (progress.has_value() && QueueOf(*job)->push == nullptr) {
@@ -560,6 +567,7 @@ Outcome Oracle::Do(const TouchCommand& command) {
 Outcome Oracle::Do(const BuryCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
+    Disown(lease);
     OutcomeCode why;
     Job* job = Settling(command.rule, lease, &why);
     if (job == nullptr) {
@@ -568,8 +576,15 @@ Outcome Oracle::Do(const BuryCommand& command) {
     }
     Settled(*job);
     job->priority = command.priority.value_or(job->priority);
-    if (!command.failure.empty()) Record(*job, FailureCause::kBuried, command.failure);
-    BuryJob(job, BuriedReason::kByWorker);
+    if (command.is_exhausted && job->state == JobState::kReserved) {
+      Use("worker marks its last attempt");
+      ++job->failures;
+      ++QueueOf(*job)->total_failed;
+      Record(*job, FailureCause::kFailed, command.failure);
+    } else if (!command.failure.empty()) {
+      Record(*job, FailureCause::kBuried, command.failure);
+    }
+    BuryJob(job, command.is_exhausted ? BuriedReason::kAttemptsExhausted : BuriedReason::kByWorker);
     outcome.items.push_back(Done(*job));
   }
   return Summed(std::move(outcome));
@@ -598,62 +613,6 @@ Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
     Settled(*job);
     GiveBack(job);
     outcome.items.push_back(Done(*job));
-  }
-  return Summed(std::move(outcome));
-}
-
-Outcome Oracle::Do(const KickCommand& command) {
-  const QueueRecord* queue = Queue(command.queue);
-  if (queue == nullptr) return Just(OutcomeCode::kQueueNotFound);
-  JobState from = JobState::kBuried;
-  if (command.from == KickFrom::kDelayed ||
-      (command.from == KickFrom::kBuriedElseDelayed && Count(queue->id, from) == 0)) {
-    from = JobState::kDelayed;
-  }
-  Outcome outcome;
-  std::vector<JobId> unburied;
-  for (const Job& job : Range(queue->id, from)) {
-    if (outcome.number.jobs() >= std::min(command.bound, kKickMax)) break;
-    if (IsPending(job)) continue;
-    const bool sleeps = level_ >= FeatureLevel(8) && IsSleeping(job) && !command.takes_sleepers;
-    if (sleeps || HasWakeTime(job)) {
-      Use("bulk kick skips a sleeper");
-      outcome.number.AddSleepers(1);
-      continue;
-    }
-    if (IsSuspended(job) || IsSetAside(job)) {
-      Use("bulk kick stops at a parent");
-      break;
-    }
-    KickJob(Find(job.id));
-    outcome.number.AddJobs(1);
-    if (from == JobState::kBuried) unburied.push_back(job.id);
-  }
-  for (const JobId id : unburied) RegainKey(id);
-  return outcome;
-}
-
-Outcome Oracle::Do(const KickJobsCommand& command) {
-  Outcome outcome;
-  for (const JobId id : command.jobs) {
-    Job* job = Refreshed(Scoped(id));
-    if (command.steps.empty() && KickStopping(id)) {
-      outcome.number.AddJobs(1);
-      outcome.items.emplace_back().job = id;
-    } else if (job == nullptr) {
-      outcome.items.push_back(Refused(id, OutcomeCode::kJobNotFound));
-    } else if ((job->state != JobState::kBuried && job->state != JobState::kDelayed) ||
-               IsPending(*job) ||
-               (!command.steps.empty() &&
-                (job->token != command.token || job->kin.steps + command.steps.size() > 20'000))) {
-      outcome.items.push_back(Refused(id, OutcomeCode::kNotKickable));
-    } else {
-      KickJob(job);
-      RegainKey(id);
-      for (const std::string_view step : command.steps) AppendStep(job, step);
-      outcome.number.AddJobs(1);
-      outcome.items.push_back(Done(*job));
-    }
   }
   return Summed(std::move(outcome));
 }

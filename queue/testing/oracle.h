@@ -73,6 +73,10 @@ class Oracle {
   const std::map<JobId, Job>& jobs() const { return jobs_; }
   // Oldest first.
   std::vector<FailureRecord> Failures(JobId id) const;
+  // The token that may still finish the job although its lease has lapsed. 0: none.
+  LeaseToken LapsedTokenOf(const Job& job) const;
+  // The key that the job holds, is named by, or has lost to a newer job. Empty: none.
+  std::string KeyOf(const Job& job) const;
   // Jobs of the queue in one state, in the order of the state's set.
   std::vector<Job> Range(QueueId queue, JobState state) const;
   // By name, with counts and sums made by scanning; epochs and hashes stay 0.
@@ -127,7 +131,7 @@ class Oracle {
     std::optional<Share> share;
     uint64_t sequence = 0;
     uint64_t weight = 1;
-    std::optional<std::vector<std::pair<uint64_t, uint32_t>>> payloads = std::nullopt;
+    std::optional<std::vector<uint64_t>> contents = std::nullopt;
   };
   // How a job enters its queue.
   struct Entry {
@@ -138,6 +142,15 @@ class Oracle {
     Kinship kin = {};  // of a child
     bool awaits_descendants = false;
     bool is_from_producer = true;  // only then does its group's cap apply
+    Rejections guards = {};
+    bool is_tick = false;
+  };
+  // What a new job finds behind its key.
+  struct KeyHolder {
+    JobId id = {};       // 0: the key is free
+    Job* job = nullptr;  // only if the new job looks at it, and it is still in its queue
+    bool is_replaced = false;
+    bool was_cancelled = false;
   };
   // Its batch and its relatives wait for it until it is collected.
   struct PurgedMember {
@@ -212,6 +225,27 @@ class Oracle {
   Outcome Do(const CancelChildrenCommand& command);
   Outcome Do(const SendCommand& command);
   Outcome Do(const SettlePendingCommand& command);
+
+  // oracle_admission.cc
+  std::optional<ItemOutcome> GuardNewJob(const JobSpec& spec, const QueueRecord& queue,
+                                         Rejections guards);
+  // `is_strict`: the command has a batch that is strict, or will be.
+  std::optional<Outcome> RefuseWhole(const EnqueueCommand& command, bool is_strict);
+  // True if the queue's jobs from the id `first` on exceed one of its limits.
+  bool NeverFit(JobId first, const QueueRecord& queue) const;
+  // For a job whose sender has moved on.
+  ItemOutcome EnqueueUnguarded(const JobSpec& spec, QueueRecord* queue, const Entry& entry);
+  // Looks the key up. Returns the failure text if the job repeats one that was cancelled.
+  std::optional<FailureText> RepeatsCancelled(const JobSpec& spec, const QueueRecord& queue,
+                                              bool is_strict);
+  ItemOutcome EnqueueBuried(JobSpec spec, const FailureText& why, QueueRecord* queue,
+                            const Entry& entry);
+
+  // oracle_restores.cc
+  static JobSpec ByRestoreKey(JobSpec spec);
+  ItemOutcome EnqueueRestored(const JobSpec& spec, QueueRecord* queue, BatchId batch);
+  // Returns the spec that the job is added with.
+  JobSpec ClaimKey(JobSpec spec, const QueueRecord& queue);
 
   // oracle_edit.cc
   Outcome Edit(const EnqueueCommand& command);
@@ -306,8 +340,11 @@ class Oracle {
   // Those for the queue `exempt` need none.
   bool HasRoomForFollowUps(const std::vector<AddressedJob>& jobs,
                            std::string_view exempt = {}) const;
+  // nullptr if the command's lease does not count.
+  Job* CompletedJob(const CompleteCommand& command);
+  Outcome EndCompletedLease(const CompleteCommand& command);
   ItemOutcome Arrive(const AddressedJob& job, const Entry& entry);
-  ItemOutcome ArriveOversized(JobSpec spec, QueueRecord* queue, Entry entry);
+  ItemOutcome ArriveOversized(const JobSpec& spec, QueueRecord* queue, Entry entry);
   ItemOutcome FollowUp(const AddressedJob& job, std::string_view source, BatchId batch);
   // REQUIRES: the job is done, and keeps a record.
   void NoteFollowUps(const CompleteCommand& command, std::string_view source,
@@ -352,6 +389,8 @@ class Oracle {
   void Unbury(Job* job);
   // False if the job stays until its lease ends.
   bool Cancel(Job* job);
+  // True if the options make the cancel of a running job wait. `job` may be nullptr: any job.
+  bool CancelWaits(const QueueOptions& options, const Job* job) const;
   // Finishes the job if it is cancelled, because its lease is over.
   bool EndIfCancelled(const Job& job);
   // As LeasedUnder, for a command that ends the lease. A cancelled job finishes, and is not found.
@@ -359,7 +398,7 @@ class Oracle {
   void NotePurgedMember(Job* job);
   bool IsStrict(BatchId id);
   void CollectPurged(PurgedMember* member);
-  void CollectPurgedOwner(const JobSpec& spec, QueueId queue, BatchId batch);
+  void CollectPurgedOwner(const JobSpec& spec, QueueId queue, bool is_strict);
   void ForgetBatches();
   // Ends the members that were purged or cancelled.
   void CollectMembers();
@@ -378,12 +417,28 @@ class Oracle {
   std::vector<const Job*> HeldBy(const Holder& holder) const;
   // Counts the failure of an expired lease.
   void TimeOut(Job* job);
+  // Brings the jobs that it looks at up to date. `is_strict`: the new job joins a strict batch.
+  KeyHolder FindKeyHolder(const JobSpec& spec, const QueueRecord& queue, bool is_strict);
   // The answer to an enqueue whose key is taken. Else nullopt, and the job to replace, if any.
-  std::optional<ItemOutcome> Repeat(const JobSpec& spec, const QueueRecord& queue, BatchId batch,
-                                    const Job** replaced);
+  std::optional<ItemOutcome> Repeat(const JobSpec& spec, const QueueRecord& queue,
+                                    const Entry& entry, const Job** replaced);
+  // True if the job of a key whose window has ended still stands for the new one.
+  bool WaitsWithSameWork(const Job& job, const JobSpec& spec, const QueueRecord& queue) const;
+  // The job is removed, or soon will be, without having finished its work.
+  void GiveUpKey(Job* job);
+  // `done` was named by its key, and has just finished.
+  void PassKey(const Job& done, const JobSpec& next);
+  // nullptr if a kick would not double the buried job.
+  const Job* RivalOf(const Job& buried);
   bool IsKeyTaken(const DedupRecord& entry, const QueueRecord& queue) const;
   // The jobs that have given way to a newer one with this key, up to date, and the oldest first.
   std::vector<Job*> EarlierNamesakes(QueueId queue, const std::string& key);
+  // True of the one entry that a job holds. It may also have a restore key's.
+  static bool IsHeldBy(const DedupRecord& entry, JobId job) {
+    return entry.job == job && entry.expires == LogTime::Never();
+  }
+  // The job that holds this entry of a naming key gets an alias.
+  void GiveAlias(const DedupRecord& entry);
   void TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job);
   // The job if it is in the command's scope, else no job's id.
   JobId Scoped(JobId id);
@@ -431,6 +486,10 @@ class Oracle {
   Job* IssuedTo(const LeaseRef& lease, OutcomeCode* why);
   // True if the buried job must not leave yet, because of its group's order.
   bool WaitsForItsGroup(const Job& letter) const;
+  // As Leased, but also the job of a lapsed lease.
+  Job* LeasedOrLapsed(const LeaseRef& lease, OutcomeCode* why);
+  // Its worker has not finished the job, so the lease must not count as lapsed.
+  void Disown(const LeaseRef& lease);
   OutcomeCode Resume(Job* job, LogDuration lease);
   void GiveBack(Job* job);
   Job* Find(JobId id);
@@ -445,6 +504,8 @@ class Oracle {
   // Ready jobs can be handed out of it.
   bool IsOpen(const QueueRecord& queue) const;
   Job* BestReady(const std::set<std::string_view>& names);
+  // If the job is reserved, no earlier token counts from now on.
+  void EndHandOut(Job* job);
   void MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back = true);
   // The job has become ready.
   void SendBack(Job* job);
@@ -484,6 +545,8 @@ class Oracle {
   LogTime now_;
   std::string_view scope_;
   bool in_series_ = false;
+  Rejections guards_;      // of the current command
+  bool is_trial_ = false;  // jobs without room are added, but their items say so
   uint64_t last_version_ = 0;
   std::map<ScheduleKey, ScheduleRow> schedules_;
   std::map<std::string, CatalogRow, std::less<>> catalog_;
@@ -497,6 +560,9 @@ class Oracle {
   std::map<JobId, Job> jobs_;
   std::map<JobId, JobSpec> pending_specs_;  // as enqueued
   std::map<JobId, std::vector<FailureRecord>> failures_;
+  std::map<JobId, LeaseToken> lapsed_;  // kept while the next hand-out may prove undelivered
+  std::map<JobId, uint64_t> contents_;  // of jobs that took a naming key at level 10
+  std::set<JobId> outlasting_;          // those that may outlast their window
   std::map<std::string, QueueRecord, std::less<>> queues_;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups_;
   std::map<std::pair<std::string, std::string>, JobId> ended_keys_;  // by queue and key

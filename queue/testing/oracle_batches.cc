@@ -54,7 +54,8 @@ ItemOutcome Oracle::JoinBatch(BatchId id, const ItemOutcome& item) {
     Use("duplicate is adopted");
   }
   job->part_of = BatchOrParent::OfBatch(id);
-  job->tie = job->is_cancelled ? BatchTie::kStopping : BatchTie::kPending;
+  const bool is_spared = item.deduplicated && batch.is_strict_by_default;
+  job->tie = job->is_cancelled || is_spared ? BatchTie::kStopping : BatchTie::kPending;
   ++batch.counts.total;
   if (job->state == JobState::kBuried) FailInBatch(job);
   return item;
@@ -78,10 +79,10 @@ void Oracle::FailInBatch(Job* job) {
   EndBatches();
   BatchRow* const batch = FindBatch(job->part_of.batch());
   if (batch == nullptr) return;
-  if (job->tie == BatchTie::kPending) ++batch->counts.failed;
+  if (IsAwaitedByBatch(*job)) ++batch->counts.failed;
   // A job that was kicked after the cancel stays out.
-  const bool is_member = batch->is_strict && IsRunning(*batch) &&
-                         !(batch->cancel_requested && job->tie == BatchTie::kNamed);
+  const bool is_member = batch->is_strict && !batch->is_strict_by_default && IsRunning(*batch) &&
+                         !(batch->cancel_requested && !IsBatchMember(*job));
   job->tie = is_member ? BatchTie::kFailed : BatchTie::kNamed;
 }
 
@@ -96,7 +97,8 @@ void Oracle::Unbury(Job* job) {
   } else if (batch->is_strict) {
     Use("kicked member is pending again");
     --batch->counts.failed;
-    job->tie = BatchTie::kPending;
+    const bool is_adopted = batch->is_strict_by_default && job->created < batch->created;
+    job->tie = is_adopted ? BatchTie::kStopping : BatchTie::kPending;
   } else {
     Use("kicked member stays failed");
     job->tie = BatchTie::kFailed;
@@ -122,7 +124,7 @@ void Oracle::NotePurgedMember(Job* job) {
   job->part_of = {};
   job->tie = BatchTie::kPending;
   for (const auto& [key, dedup] : dedups_) {
-    if (dedup.job == job->id) member.key = dedup;
+    if (dedup.job == job->id && (!HoldsKey(*job) || IsHeldBy(dedup, job->id))) member.key = dedup;
   }
 }
 
@@ -139,15 +141,16 @@ void Oracle::CollectPurged(PurgedMember* member) {
 }
 
 // An enqueue that looks at the job behind its key finds that the job was purged.
-void Oracle::CollectPurgedOwner(const JobSpec& spec, QueueId queue, BatchId batch) {
+void Oracle::CollectPurgedOwner(const JobSpec& spec, QueueId queue, bool is_strict) {
   for (PurgedMember& member : purged_members_) {
     const DedupRecord& key = member.key;
     if (key.queue != queue || key.key != spec.dedup_key || key.expires <= now_) continue;
     const bool is_named = IsNamedByKey(member.job);
     if (is_named && key.window_end == LogTime()) continue;  // see EarlierNamesakes
-    const bool always = is_named ? !IsKeyTaken(key, *QueueOf(member.job)) : HoldsKey(member.job);
-    if (always || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 ||
-        IsStrict(batch)) {
+    const bool always = is_named
+                            ? level_ >= FeatureLevel(10) || !IsKeyTaken(key, *QueueOf(member.job))
+                            : HoldsKey(member.job);
+    if (always || spec.on_repeat == OnRepeat::kReplace || spec.keep_seconds != 0 || is_strict) {
       CollectPurged(&member);
     }
   }
@@ -160,6 +163,7 @@ void Oracle::CollectMembers() {
     const BatchRow* const batch = FindBatch(BatchOf(job));
     if (batch == nullptr || !batch->cancel_requested) continue;
     if (job.tie == BatchTie::kPending || job.tie == BatchTie::kFailed) cancelled.push_back(id);
+    if (job.tie == BatchTie::kStopping && !job.is_cancelled) Use("cancel spares an adopted job");
     if (job.tie == BatchTie::kFailed) Use("cancel reaches failed member");
   }
   for (const JobId id : cancelled) Cancel(Find(id));
@@ -199,17 +203,23 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
     outcome.number = OutcomeNumber::OfBatchState(batch->state);
     return outcome;
   }
+  const bool is_strict = change.strict || FindBatch(id) == nullptr || IsStrict(id);
+  if (const auto refusal = RefuseWhole(command, is_strict)) return *refusal;
   QueueRecord* const queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   if (FindBatch(id) == nullptr) {
     id = BatchId(++last_version_);
     travel_.batches[id] = {.queue = queue->name, .name = std::string(change.name), .created = now_};
+    FindBatch(id)->is_strict = FindBatch(id)->is_strict_by_default = level_ >= FeatureLevel(10);
   }
   BatchRow& batch = *FindBatch(id);
   if (!change.on_success.empty()) batch.on_success = change.on_success;
   if (!change.on_end.empty()) batch.on_end = change.on_end;
   if (change.keep != LogDuration()) batch.keep = change.keep;
-  if (change.strict) batch.is_strict = true;
+  if (change.strict) {
+    batch.is_strict = true;
+    batch.is_strict_by_default = false;
+  }
   while (outcome.items.size() < command.jobs.size()) {
     outcome.items.push_back(EnqueueNext(outcome, command, queue, id));
   }

@@ -42,7 +42,7 @@ Outcome Oracle::Edit(const EnqueueCommand& command) {
   copy.tie = old->tie;
   copy.key_scope = old->key_scope;
   for (auto& [key, dedup] : dedups_) {
-    if (dedup.job == old->id && HoldsKey(*old)) dedup.job = copy.id;
+    if (IsHeldBy(dedup, old->id)) dedup.job = copy.id;
   }
   old->tie = BatchTie::kPending;
   old->key_scope = DedupScope::kWindow;

@@ -21,16 +21,18 @@ bool Oracle::IsWellFormed(const JobSpec& spec) {
 
 ItemOutcome Oracle::EnqueueNext(const Outcome& so_far, const EnqueueCommand& command,
                                 QueueRecord* queue, BatchId batch) {
+  const JobSpec& spec = command.jobs[so_far.items.size()];
+  if (!spec.restore_key.empty()) return EnqueueRestored(spec, queue, batch);
   const OutcomeCode last = so_far.items.empty() ? OutcomeCode::kOk : so_far.items.back().code;
   const bool was_full = last == OutcomeCode::kQueueFullJobs || last == OutcomeCode::kQueueFullBytes;
   if (in_series_ && was_full) return Refused(JobId(), last);
-  const JobSpec& spec = command.jobs[so_far.items.size()];
   for (size_t i = 0; in_series_ && i < so_far.items.size(); ++i) {
     const ItemOutcome& earlier = so_far.items[i];
     if (earlier.code == OutcomeCode::kGroupFull && command.jobs[i].group == spec.group)
       return earlier;
   }
-  return EnqueueOne(spec, queue, {batch});
+  if (in_series_) return EnqueueUnguarded(spec, queue, {batch});
+  return EnqueueOne(spec, queue, {.batch = batch, .guards = guards_});
 }
 
 OutcomeCode Oracle::JudgeCaps(const JobSpec& spec, const QueueRecord& queue, const Job* replaced,
@@ -54,19 +56,23 @@ OutcomeCode Oracle::JudgeCaps(const JobSpec& spec, const QueueRecord& queue, con
 }
 
 ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const Entry& entry) {
-  if (!IsWellFormed(spec)) return Refused(JobId(), OutcomeCode::kInvalidArgument);
-  CollectPurgedOwner(spec, queue->id, entry.batch);
+  if (!IsWellFormed(spec) || (is_trial_ && spec.past.has_value())) {
+    return Refused(JobId(), OutcomeCode::kInvalidArgument);
+  }
+  CollectPurgedOwner(spec, queue->id, IsStrict(entry.batch));
   const Job* replaced = nullptr;
-  if (const auto repeat = Repeat(spec, *queue, entry.batch, &replaced)) return *repeat;
+  if (const auto repeat = Repeat(spec, *queue, entry, &replaced)) return *repeat;
   const Job* const ended = replaced == nullptr ? EndedHolderOf(spec, *queue) : nullptr;
   if (ended != nullptr && ended->kin.depth != 0)
     return {.deduplicated = true, .job = ended->id, .due = {}};
-  const OutcomeCode room = JudgeCaps(spec, *queue, replaced, entry.caps);
-  if (room != OutcomeCode::kOk) return Refused(JobId(), room);
-  if (const uint64_t cap = ReachedGroupCap(spec.group, *queue, replaced); cap != 0) {
+  if (const auto guarded = GuardNewJob(spec, *queue, entry.guards)) return *guarded;
+  ItemOutcome room = Refused(JobId(), JudgeCaps(spec, *queue, replaced, entry.caps));
+  const uint64_t cap = ReachedGroupCap(spec.group, *queue, replaced);
+  if (room.code == OutcomeCode::kOk && cap != 0) {
     Use(entry.is_from_producer ? "full group rejects a job" : "job arrives in a full group");
-    if (entry.is_from_producer) return GroupFullAt(cap);
+    if (entry.is_from_producer) room = GroupFullAt(cap);
   }
+  if (room.code != OutcomeCode::kOk && !is_trial_) return room;
   Job job;
   job.id = JobId(next_sequence_ * shards_ + shard_.value());
   if (spec.past.has_value() && spec.past->id > JobId()) {
@@ -81,7 +87,7 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
   const Job earlier = replaces ? *replaced : Job();
   if (replaces) Finish(earlier.id, Ending::kReplaced, {.successor = job.id});
   if (IsStrict(entry.batch) && earlier.part_of.batch() == entry.batch &&
-      earlier.tie == BatchTie::kPending) {
+      IsAwaitedByBatch(earlier)) {
     Use("replaced member leaves the total");
     --FindBatch(entry.batch)->counts.total;
     --FindBatch(entry.batch)->counts.cancelled;
@@ -99,7 +105,8 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue, const En
     if (arrival->is_retry && item.state == JobState::kDelayed) Use("retry arrives");
     failures_[job.id] = arrival->failures;
   }
-  return JoinBatch(entry.batch, item);
+  item = JoinBatch(entry.batch, item);
+  return room.code == OutcomeCode::kOk ? item : room;
 }
 
 const Job& Oracle::AddJob(JobId id, const JobSpec& spec, const Job* replaced, QueueRecord* queue) {
@@ -162,6 +169,7 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   }
   if (command.edits != JobId()) return Edit(command);
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch);
+  if (const auto refusal = RefuseWhole(command, /*is_strict=*/false)) return *refusal;
   QueueRecord* queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   Outcome outcome;

@@ -119,7 +119,16 @@ Outcome Oracle::Do(const TickCommand& command) {
     return WithCode(OutcomeCode::kRecordChanged);
   if (now_ < row.next) return WithCode(OutcomeCode::kTickNotDue);
   Outcome outcome;
-  if (command.job.has_value()) outcome = Do(EnqueueCommand{command.queue, {*command.job}});
+  if (command.job.has_value()) {
+    QueueRecord* const queue = Queue(command.queue);
+    JobSpec spec = *command.job;
+    // A job with its own window does not outlast it, and neither does a tick.
+    if (spec.on_repeat == OnRepeat::kKeep && spec.dedup_window == LogDuration()) {
+      spec.dedup_window = queue->options.dedup_window;
+    }
+    outcome.items.push_back(EnqueueUnguarded(spec, queue, {.is_tick = true}));
+    outcome.code = outcome.items.back().code;
+  }
   if (outcome.code != OutcomeCode::kOk) return outcome;
   row.next = command.next;
   row.shift = command.shift;

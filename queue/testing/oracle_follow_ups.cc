@@ -34,21 +34,16 @@ bool Oracle::HasRoomForFollowUps(const std::vector<AddressedJob>& jobs,
   });
 }
 
-// It has no key, because it must not replace a job that can run.
-ItemOutcome Oracle::ArriveOversized(JobSpec spec, QueueRecord* queue, Entry entry) {
-  spec.buried = true;
-  spec.dedup_key = {};
+ItemOutcome Oracle::ArriveOversized(const JobSpec& spec, QueueRecord* queue, Entry entry) {
   entry.caps = Entry::Caps::kJobsOnly;
   entry.is_from_producer = false;
-  const ItemOutcome item = EnqueueOne(spec, queue, entry);
-  if (item.code != OutcomeCode::kOk) return item;
-  Use("oversized job arrives buried");
-  Find(item.job)->is_oversized = true;
-  ++queue->total_buried;
   const std::string message = "the job has " + std::to_string(spec.payload_size_bytes) +
                               " bytes, but its queue's max_bytes is " +
                               std::to_string(queue->options.max_bytes);
-  Record(*Find(item.job), FailureCause::kBuried, {.type = "JobTooLarge", .message = message});
+  const ItemOutcome item = EnqueueBuried(spec, {"JobTooLarge", message}, queue, entry);
+  if (item.code != OutcomeCode::kOk) return item;
+  Use("oversized job arrives buried");
+  Find(item.job)->is_oversized = true;
   return item;
 }
 
@@ -65,7 +60,7 @@ ItemOutcome Oracle::Arrive(const AddressedJob& job, const Entry& entry) {
   if (queue == nullptr) return Refused(JobId(), OutcomeCode::kTooManyQueues);
   Entry arriving = entry;
   arriving.is_from_producer = false;
-  const ItemOutcome item = EnqueueOne(job.spec, queue, arriving);
+  const ItemOutcome item = EnqueueUnguarded(job.spec, queue, arriving);
   if (level_ >= FeatureLevel(7) && item.code == OutcomeCode::kQueueFullBytes &&
       job.spec.payload_size_bytes > queue->options.max_bytes) {
     return ArriveOversized(job.spec, queue, entry);
@@ -102,24 +97,45 @@ ItemOutcome Oracle::AddNewOutboxEntry(const AddressedJob& job, const LaneEnds& e
   return item;
 }
 
+Job* Oracle::CompletedJob(const CompleteCommand& command) {
+  if (command.mode == CompleteMode::kFail || command.mode == CompleteMode::kBury) {
+    Disown(command.held);
+  }
+  const Job* const job = FindJob(command.held.job);
+  const bool has_unseen_rows =
+      job != nullptr && command.unread.has_value() && command.seen_steps < job->kin.steps;
+  OutcomeCode why = OutcomeCode::kOk;
+  return command.mode == CompleteMode::kDelete && !has_unseen_rows
+             ? LeasedOrLapsed(command.held, &why)
+             : Leased(command.held, &why);
+}
+
+Outcome Oracle::EndCompletedLease(const CompleteCommand& command) {
+  const LeaseRefs leases = {command.held};
+  if (command.mode == CompleteMode::kDelete) {
+    return Do(DeleteCommand{leases, {command.result}, command.worker, LeaseRule::kValid, true});
+  }
+  if (command.mode == CompleteMode::kBury) {
+    return Do(BuryCommand{leases, {}, command.failure, LeaseRule::kValid, command.is_exhausted});
+  }
+  return Do(ReleaseCommand{leases, ReleaseMode::kFail, {}, command.delay, command.failure});
+}
+
 Outcome Oracle::Do(const CompleteCommand& command) {
   if (!IsWellFormedComplete(command) || !IsWellFormedWait(command))
     return Just(OutcomeCode::kInvalidArgument);
-  const LeaseRefs leases = {command.held};
-  OutcomeCode why = OutcomeCode::kOk;
-  Job* const held = Leased(command.held, &why);
+  Job* const held = CompletedJob(command);
   if (held != nullptr && command.mode == CompleteMode::kContinue) return Continue(command, held);
   if (const auto ended = held == nullptr ? std::nullopt : CheckMessages(command, held))
     return *ended;
-  if (held == nullptr || held->is_cancelled) return Do(DeleteCommand{leases});
+  if (held == nullptr || held->is_cancelled) return Do(DeleteCommand{{command.held}});
   if (command.mode == CompleteMode::kSuspend) return Suspend(command, held);
   const bool keeps_record = TimeToKeep(*held, *QueueOf(*held)) > LogDuration();
   const std::string source = QueueOf(*held)->name;
-  const BatchId batch = held->tie == BatchTie::kPending ? BatchOf(*held) : BatchId();
   if (command.successor.has_value() && command.successor->job.queue != source)
     return Just(OutcomeCode::kInvalidArgument);
   for (const AddressedJob& job : command.follow_ups) {
-    if (job.joins_batch && batch != BatchId() && job.queue != source) {
+    if (job.joins_batch && IsAwaitedByBatch(*held) && job.queue != source) {
       return Just(OutcomeCode::kInvalidArgument);
     }
   }
@@ -132,16 +148,15 @@ Outcome Oracle::Do(const CompleteCommand& command) {
       if (step[0] == 13 && held->flow.unread_messages > 0) --held->flow.unread_messages;
     }
   }
-  completing_ = batch;
-  if (command.mode == CompleteMode::kDelete) {
-    outcome = Do(DeleteCommand{leases, {command.result}, command.worker});
-  } else if (command.mode == CompleteMode::kBury) {
-    outcome = Do(BuryCommand{leases, {}, command.failure});
-  } else {
-    outcome = Do(ReleaseCommand{leases, ReleaseMode::kFail, {}, command.delay, command.failure});
-  }
+  if (held->state == JobState::kBuried) Unbury(held);
+  const Job before = *held;
+  const BatchId batch = completing_ = IsAwaitedByBatch(before) ? BatchOf(before) : BatchId();
+  const bool passes_key =
+      level_ >= FeatureLevel(10) && command.mode == CompleteMode::kDelete && IsNamedByKey(before);
+  outcome = EndCompletedLease(command);
   for (const AddressedJob& job : command.follow_ups) {
-    const BatchId joined = job.joins_batch ? batch : BatchId();
+    const BatchId joined = job.joins_batch && job.queue == source ? batch : BatchId();
+    if (passes_key && joined == BatchId() && job.queue == source) PassKey(before, job.spec);
     if (job.queue == exempt) Use("own follow-up passes");
     outcome.items.push_back(job.queue == exempt
                                 ? Arrive(job, {.batch = joined, .caps = Entry::Caps::kNone})

@@ -70,6 +70,11 @@ Outcome Oracle::Do(const UpdateGroupCommand& command) {
   if (!before.paused) own.paused_since = now_;
   if (!own.paused) own.paused_since = LogTime();
   if (own == before) return Outcome();
+  if (command.keeps_order && queue != nullptr && IsOrderedByLimit(queue->options) &&
+      own.max_reserved != before.max_reserved && own.max_reserved.value_or(1) != 1) {
+    Use("override would break the order");
+    return Just(OutcomeCode::kQueueChanged);
+  }
   if (before == GroupOverrides()) {
     if (known.Overridden().groups >= command.groups_max) {
       Use("overrides reach their limit");

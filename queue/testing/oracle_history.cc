@@ -101,6 +101,9 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
   if (ending == Ending::kExpired || ending == Ending::kLetter || ending == Ending::kFailed)
     end = MemberEnd::kFailed;
   LeaveBatch(live, end);
+  if (ending == Ending::kCancelled || ending == Ending::kPurged || ending == Ending::kExpired) {
+    GiveUpKey(live);
+  }
   FreeKey(live);
   QueueRecord* const queue = QueueOf(*live);
   ++queue->total_deleted;
@@ -117,6 +120,7 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
     if (job.reserves == 1) job.first_started = job.started;
   }
   attempt_starts_.erase(id);
+  lapsed_.erase(id);
   return job;
 }
 
@@ -124,7 +128,7 @@ void Oracle::Finish(JobId id, Ending ending, const JobNote& note) {
   QueueRecord* const queue = QueueOf(*Find(id));
   std::string key;
   for (const auto& [place, entry] : dedups_) {
-    if (entry.job == id && Find(id)->key_scope == DedupScope::kDone) key = entry.key;
+    if (IsHeldBy(entry, id) && Find(id)->key_scope == DedupScope::kDone) key = entry.key;
   }
   Job job = TakeOut(id, ending, note);
   MarkEnd(&job, ending);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "queue/testing/oracle.h"
 
@@ -22,6 +23,38 @@ Job* Oracle::LeasedUnder(LeaseRule rule, const LeaseRef& lease, OutcomeCode* why
   job->holder = Holder();
   *why = OutcomeCode::kOk;
   return job;
+}
+
+LeaseToken Oracle::LapsedTokenOf(const Job& job) const {
+  const auto lapsed = lapsed_.find(job.id);
+  if (lapsed == lapsed_.end() || job.state == JobState::kReserved) return {};
+  // The job counts only so many undelivered hand-outs.
+  return job.token.value() - lapsed->second.value() < 7 ? lapsed->second : LeaseToken();
+}
+
+Job* Oracle::LeasedOrLapsed(const LeaseRef& lease, OutcomeCode* why) {
+  Job* job = Leased(lease, why);
+  if (*why != OutcomeCode::kLeaseInvalid || level_ < FeatureLevel(10)) return job;
+  job = Refreshed(lease.job);
+  if (job == nullptr) *why = OutcomeCode::kJobNotFound;
+  if (job == nullptr || lease.token == LeaseToken() || LapsedTokenOf(*job) != lease.token) {
+    return nullptr;
+  }
+  Use(job->token == lease.token ? "lapsed lease counts" : "lapsed lease outlasts a hand-out");
+  job->holder = Holder();
+  *why = OutcomeCode::kOk;
+  return job;
+}
+
+void Oracle::Disown(const LeaseRef& lease) {
+  OutcomeCode why = OutcomeCode::kOk;
+  Leased(lease, &why);
+  if (why != OutcomeCode::kLeaseInvalid || level_ < FeatureLevel(10)) return;
+  Refreshed(lease.job);
+  const auto lapsed = lapsed_.find(lease.job);
+  if (lapsed == lapsed_.end() || lapsed->second != lease.token) return;
+  Use("worker disowns its lapsed lease");
+  lapsed_.erase(lapsed);
 }
 
 OutcomeCode Oracle::Resume(Job* job, LogDuration lease) {
@@ -45,15 +78,18 @@ OutcomeCode Oracle::Resume(Job* job, LogDuration lease) {
   job->due = now_ + job->current_lease;
   job->charged = LogTime();
   awaited_.erase(job->id);
+  lapsed_.erase(job->id);
   attempt_starts_[job->id] = job->started == LogTime() ? now_ : job->started;
   return OutcomeCode::kOk;
 }
 
 void Oracle::GiveBack(Job* job) {
   const int before = job->undelivered;
+  auto lapsed = lapsed_.extract(job->id);
   Refund(job);
   MakeReadyOrDelayed(job, LogDuration(), /*may_go_back=*/false);
-  if (level_ < FeatureLevel(6) || job->attempts == 0) return;
+  lapsed_.insert(std::move(lapsed));
+  if (level_ < FeatureLevel(6) || (job->attempts == 0 && !lapsed_.contains(job->id))) return;
   job->undelivered = static_cast<uint8_t>(std::min(before + 1, 7));
 }
 

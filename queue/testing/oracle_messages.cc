@@ -44,7 +44,7 @@ ItemOutcome Oracle::StartSuccessor(const CompleteCommand& command) {
   const Job* replaced = nullptr;
   const JobId named = dedups_.contains(place) ? dedups_[place].job : JobId();
   const uint32_t keep = Find(named) == nullptr ? 0 : Find(named)->keep_seconds;
-  const std::optional<ItemOutcome> repeat = Repeat(spec, *queue, BatchId(), &replaced);
+  const std::optional<ItemOutcome> repeat = Repeat(spec, *queue, {}, &replaced);
   Job* const owner = dedups_.contains(place) ? Find(named) : nullptr;
   if (owner != nullptr) owner->keep_seconds = keep & 0xffffff;  // this is no duplicate
   const bool is_buried =

@@ -21,7 +21,7 @@ ItemOutcome Oracle::AddPending(const JobSpec& spec, const PendingTerms& terms, Q
       spec.max_delay > LogDuration()) {
     plain.delay = std::min(spec.delay, spec.max_delay);
   }
-  const ItemOutcome item = EnqueueOne(plain, queue, {});
+  const ItemOutcome item = EnqueueOne(plain, queue, {.guards = guards_});
   if (item.code != OutcomeCode::kOk) return item;
   Job* const job = Find(item.job);
   SetPending(terms, now_, job);
@@ -36,12 +36,19 @@ ItemOutcome Oracle::AddPending(const JobSpec& spec, const PendingTerms& terms, Q
 }
 
 ItemOutcome Oracle::ReleasePending(JobId id, Commit commit) {
-  const JobSpec spec = pending_specs_.at(id);
+  JobSpec spec = pending_specs_.at(id);
   Job* const job = Find(id);
+  spec.content_digest = 0;
+  spec.delay = std::max(LogDuration(), job->delay - (now_ - job->created));
   const QueueRecord& queue = *QueueOf(*job);
-  CollectPurgedOwner(spec, queue.id, BatchId());
+  if (const auto why = RepeatsCancelled(spec, queue, /*is_strict=*/false)) {
+    FreeKey(job);
+    Record(*job, FailureCause::kBuried, *why);
+    BuryJob(job, BuriedReason::kByWorker);
+    return Done(*job);
+  }
   const Job* replaced = nullptr;
-  std::optional<ItemOutcome> repeat = Repeat(spec, queue, BatchId(), &replaced);
+  std::optional<ItemOutcome> repeat = Repeat(spec, queue, {}, &replaced);
   const bool has_newer = replaced != nullptr && replaced->id > id;
   if (has_newer && commit == Commit::kUnknown) {
     Find(replaced->id)->keep_seconds =

@@ -28,6 +28,10 @@ Outcome Oracle::Do(const PauseQueueCommand& command) {
   const bool resume = command.duration == LogDuration();
   if (resume) queue->held_until = LogTime();
   if (resume && GroupsOf(queue->id) != nullptr) GroupsOf(queue->id)->EndHolds();
+  if (resume && command.ends_only_holds) {
+    if (IsPaused(*queue)) Use("pause outlasts the holds");
+    return Outcome();
+  }
   if (level_ >= FeatureLevel(5)) {
     if (!IsPaused(*queue) || queue->paused_since == LogTime()) queue->paused_since = now_;
     queue->pause_reason = command.reason;
@@ -44,8 +48,18 @@ Outcome Oracle::Do(const PurgeQueueCommand& command) {
   QueueRecord* queue = Queue(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kQueueNotFound);
   Outcome outcome;
+  const bool cancels = command.awaits_leases && CancelWaits(queue->options, nullptr);
+  // The cancels come first. That shows in the order of the outbox.
+  const int reserved = static_cast<int>(JobState::kReserved);
+  if (cancels && (command.states >> reserved & 1) != 0) {
+    for (const Job& job : Range(queue->id, JobState::kReserved)) {
+      if (job.is_cancelled) continue;
+      if (!Cancel(Find(job.id))) Use("purge waits for a lease");
+      outcome.number.AddJobs(1);
+    }
+  }
   for (int state = 0; state < kJobStates; ++state) {
-    if ((command.states >> state & 1) == 0) continue;
+    if ((command.states >> state & 1) == 0 || (cancels && state == reserved)) continue;
     for (const Job& job : Range(queue->id, static_cast<JobState>(state))) {
       if (job.state == JobState::kReserved) EndLease(job, Machine::EndedLease::Why::kPurged);
       NotePurgedMember(Find(job.id));

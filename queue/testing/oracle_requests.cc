@@ -31,19 +31,23 @@ uint64_t WeightOfOutcome(const Outcome& outcome) {
   return 1 + outcome.grants.size() / 8 + irregular / 32;
 }
 
-// The digests and sizes of the payloads, if a repeat of the command's id is compared with them.
-std::optional<std::vector<std::pair<uint64_t, uint32_t>>> ComparedPayloads(const Command& command,
-                                                                           FeatureLevel level) {
+// The contents of the jobs, if a repeat of the command's id is compared with them.
+std::optional<std::vector<uint64_t>> ComparedContents(const Command& command) {
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
-  if (level < FeatureLevel(9) || enqueue == nullptr || enqueue->edits != JobId() ||
+  if (!command.rejects.is_guarded || enqueue == nullptr || enqueue->edits != JobId() ||
       command.request.sequence != 0 || command.request.slot.number != 0) {
     return std::nullopt;
   }
-  std::vector<std::pair<uint64_t, uint32_t>> payloads;
-  for (const JobSpec& job : enqueue->jobs) {
-    payloads.emplace_back(job.payload_digest, job.payload_size_bytes);
-  }
-  return payloads;
+  std::vector<uint64_t> contents;
+  for (const JobSpec& job : enqueue->jobs) contents.push_back(ContentOf(job));
+  return contents;
+}
+
+Outcome ReusedAfter(const Outcome& first) {
+  Outcome outcome = NotExecuted(OutcomeCode::kRequestIdReused);
+  const auto* const item = std::ranges::find(first.items, OutcomeCode::kOk, &ItemOutcome::code);
+  if (item != first.items.end()) outcome.number = OutcomeNumber::OfFirstJob(item->job);
+  return outcome;
 }
 
 }  // namespace
@@ -88,16 +92,15 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   const bool is_known = it != requests_.end() && now_ < it->second.expires;
   if (is_known && sequence < it->second.sequence)
     return NotExecuted(OutcomeCode::kOutcomeForgotten);
-  const auto payloads = ComparedPayloads(command, level_);
+  const auto contents = ComparedContents(command);
   if (is_known && sequence == it->second.sequence) {
     Outcome outcome = it->second.outcome;
     outcome.replayed = true;
-    if (payloads.has_value() && it->second.payloads.has_value() &&
-        payloads != it->second.payloads) {
-      Use("request id is reused");
-      outcome.warnings = {{WarningCause::kRequestIdReused}};
+    if (!contents.has_value() || it->second.contents.value_or(*contents) == *contents) {
+      return outcome;
     }
-    return outcome;
+    Use("request id is reused");
+    return ReusedAfter(outcome);
   }
   const RequestSlot& slot = command.request.slot;
   const auto slot_key = std::pair(slot.digest_high, slot.digest_low);
@@ -133,10 +136,13 @@ Outcome Oracle::ApplyDigest(const Command& command) {
     return NotExecuted(OutcomeCode::kRequestTableFull);
   }
   const Outcome outcome = Execute(command.body);
-  if (outcome.code != OutcomeCode::kNothingReady && outcome.code != OutcomeCode::kQueueChanged) {
+  const bool is_refused =
+      command.rejects.is_whole && outcome.items.empty() && outcome.code != OutcomeCode::kOk;
+  if (!is_refused && outcome.code != OutcomeCode::kNothingReady &&
+      outcome.code != OutcomeCode::kQueueChanged) {
     requests_[slot.number != 0 ? slot_key : key] =
         Request{expires, outcome, share, std::max(sequence, slot.number), WeightOfOutcome(outcome),
-                payloads};
+                contents};
   }
   return outcome;
 }

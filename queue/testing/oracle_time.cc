@@ -39,9 +39,14 @@ bool Oracle::ExpireTimed(Job* job) {
   const bool is_gone = job->state == JobState::kReserved && HolderGone(job->holder);
   const bool never_arrives =
       is_gone && job->holder.is_reportable() && job->token.value() >= job->reserves + 8;
+  const auto lapse = [&] {
+    if (level_ >= FeatureLevel(10)) lapsed_[job->id] = job->token;
+  };
   if (is_gone && !never_arrives) {
+    const bool was_delivered = !job->holder.is_reportable();
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);
+    if (was_delivered) lapse();
   } else if (job->state == JobState::kReserved && job->due <= now_ && awaited_.contains(job->id)) {
     SpendKey(job);
     MakeReadyOrDelayed(job, LogDuration());
@@ -49,12 +54,14 @@ bool Oracle::ExpireTimed(Job* job) {
     Use("abandoned lease expires");
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);
+    lapse();
   } else if (never_arrives || (job->state == JobState::kReserved && job->due <= now_)) {
     EndLease(*job, Machine::EndedLease::Why::kExpired);
     ++job->timeouts;
     ++QueueOf(*job)->total_timeouts;
     Record(*job, FailureCause::kLeaseExpired);
     TimeOut(job);
+    lapse();
   } else if (job->state == JobState::kDelayed && job->due <= now_) {
     MakeReadyOrDelayed(job, LogDuration());
   } else {

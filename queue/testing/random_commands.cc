@@ -1,7 +1,6 @@
 #include "queue/testing/random_commands.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <iterator>
 #include <map>
 #include <type_traits>
@@ -9,6 +8,7 @@
 #include "base/prng.h"
 #include "queue/testing/option_examples.h"
 #include "queue/testing/oracle.h"
+#include "queue/testing/random_defaults.h"
 #include "queue/testing/random_edits.h"
 #include "queue/testing/random_history.h"
 #include "queue/testing/random_holders.h"
@@ -106,6 +106,8 @@ class Generator {
     if (has_pending_) requests_max_ = 1'000'000;
     has_level8_ = has_level8_ || has_pending_;
     has_level9_ = seed % 3 != 0;
+    // Most of those at level 9 end at level 10.
+    has_level10_ = seed % 5 != 1;
   }
 
   CommandStream Run(size_t length) {
@@ -132,6 +134,7 @@ class Generator {
         Emit({{}, RaiseLevelCommand{FeatureLevel(has_level9_ ? 9 : 8)}});
         level8_ = true;
       }
+      if (i == level7_at + length / 4 && UsesLevel9() && has_level10_) RaiseToLevel10();
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
       if (UsesPush()) push_.AddTo(&body);
       if (UsesWorkflows()) workflows_.AddTo(&body);
@@ -148,7 +151,9 @@ class Generator {
       if (UsesLevel9() && expiring_ == Expiring::kPromptly)
         AddHolderCommandTo(&body, oracle_, &prng_);
       if (level8_) AddEditTo(&body, oracle_, &prng_);
-      Emit(Wrap(std::move(body)));
+      Command command = Wrap(std::move(body));
+      if (level10_) defaults_.AddTo(&command);
+      Emit(command);
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
     }
     Emit({{}, ExpireCommand{}});
@@ -187,6 +192,13 @@ class Generator {
       Emit({{}, put});
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
     }
+  }
+
+  void RaiseToLevel10() {
+    // A purged job's key ends by the level at which the machine collects the job.
+    Emit({{}, ExpireCommand{}});
+    Emit({{}, RaiseLevelCommand{FeatureLevel(10)}});
+    level10_ = true;
   }
 
   void NextPhase() {
@@ -722,6 +734,7 @@ class Generator {
   RandomTravel travel_;
   RandomPush push_;
   RandomHistory history_{&prng_};
+  RandomDefaults defaults_{&prng_, &oracle_};
   RandomWorkflows workflows_{&prng_, &oracle_, [this] { return travel_.FollowUp(); }};
   LogTime now_;
   uint64_t queues_ = 1;
@@ -741,6 +754,8 @@ class Generator {
   bool has_level9_ = false;  // only with has_level8_
   bool has_level8_ = false;
   bool level8_ = false;
+  bool has_level10_ = false;  // only with level 9
+  bool level10_ = false;
   LogDuration linger_;
   uint64_t sessions_max_ = 1;
   uint64_t requests_max_ = 1;
@@ -765,27 +780,6 @@ Machine::Options ShardOfStream(uint64_t seed) {
 
 CommandStream RandomStream(uint64_t seed, size_t length, Expiring expiring) {
   return Generator(seed, expiring).Run(length);
-}
-
-std::string StreamText(const CommandStream& stream) {
-  std::string text;
-  LogTime now = kTestOrigin;
-  for (const TimedCommand& timed : stream) {
-    if (timed.now != now) text += "at " + TimeText(timed.now) + "\n";
-    now = timed.now;
-    text += CommandText(timed.command) + "\n";
-  }
-  return text;
-}
-
-std::pair<uint64_t, uint64_t> SeedRange(uint64_t default_count) {
-  const char* const text = std::getenv("HOLDFAST_SEEDS");
-  if (text == nullptr || *text == '\0') return {1, default_count};
-  char* end = nullptr;
-  const uint64_t first = std::strtoull(text, &end, 10);
-  const bool is_range = end[0] == '.' && end[1] == '.';
-  const uint64_t last = is_range ? std::strtoull(end + 2, nullptr, 10) : first;
-  return {first, last};
 }
 
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "queue/model/pending.h"
 #include "queue/model/workflow.h"
+#include "queue/testing/command_words.h"
 #include "queue/testing/history_text.h"
 
 namespace holdfast {
@@ -57,7 +58,9 @@ const char* const kCodeTexts[] = {"ok",
                                   "child_would_deadlock",
                                   "warning_rejected",
                                   "too_many_messages",
-                                  "group_full"};
+                                  "group_full",
+                                  "never_fits",
+                                  "request_id_reused"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter", "result", "ending"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired", "deleted",    "purged", "holder_closed",
@@ -133,6 +136,9 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
   if (item.code != OutcomeCode::kOk) {
     out << " " << CodeText(item.code);
     if (item.code == OutcomeCode::kGroupFull) out << " " << LimitOfFullGroup(item);
+    if (item.code != OutcomeCode::kWarningRejected) return;
+    if (std::holds_alternative<EnqueueCommand>(body)) out << " " << GuardText(GuardOfItem(item));
+    if (item.job != JobId()) out << " job=" << item.job.value();
     return;
   }
   out << " " << item.job.value();
@@ -147,6 +153,19 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
     if (item.replaced) out << " replaced";
   }
   if (item.is_cancelled) out << " cancelled";
+}
+
+// What the number says about an enqueue that was refused without items.
+std::string RefusalText(const Outcome& outcome) {
+  const OutcomeNumber number = outcome.number;
+  if (outcome.code == OutcomeCode::kWarningRejected)
+    return " " + GuardText(number.cause().value_or(WarningCause()));
+  if (outcome.code == OutcomeCode::kGroupFull) {
+    return " " + std::to_string(number.group_limit()) +
+           " place=" + std::to_string(number.refused_place());
+  }
+  const bool is_reused = outcome.code == OutcomeCode::kRequestIdReused;
+  return WordIf(is_reused, "first", std::to_string(number.first_job().value()));
 }
 
 }  // namespace
@@ -366,6 +385,7 @@ std::string BatchText(BatchId id, const BatchRow& row) {
   std::ostringstream out;
   out << id.value() << " " << row.queue << " " << row.name << " "
       << kBatchStateTexts[static_cast<int>(row.state)] << (row.is_strict ? " strict" : "")
+      << (row.is_strict_by_default ? " by_default" : "")
       << (row.cancel_requested ? " cancel_requested" : "") << " total=" << row.counts.total
       << " done=" << row.counts.done << " failed=" << row.counts.failed
       << " cancelled=" << row.counts.cancelled;
@@ -383,9 +403,6 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   std::ostringstream out;
   out << CodeText(outcome.code);
   if (outcome.replayed) out << " replayed";
-  for (const CommandWarning& warning : outcome.warnings) {
-    if (warning.cause == WarningCause::kRequestIdReused) out << " id_reused";
-  }
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
   if (std::holds_alternative<KickCommand>(body) && outcome.number.sleepers() != 0) {
     out << " count=" << outcome.number.jobs() << " sleepers=" << outcome.number.sleepers();
@@ -403,6 +420,7 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
         << kBatchStateTexts[static_cast<size_t>(outcome.number.batch_state()) %
                             std::size(kBatchStateTexts)];
   }
+  if (enqueue != nullptr && outcome.items.empty()) out << RefusalText(outcome);
   if (outcome.more) out << " more";
   if (outcome.session != SessionId()) out << " session=" << outcome.session.value();
   if (detail == Detail::kBrief && outcome.items.size() > kBriefItems) {
