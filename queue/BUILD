@@ -34,6 +34,7 @@ holdfast_package(
         "commands/needs.h",
         "commands/pending_jobs.h",
         "commands/reserve.h",
+        "commands/restored_keys.h",
         "commands/retiming_pass.h",
         "commands/set_aside.h",
         "commands/turn_plan.h",

@@ -155,6 +155,10 @@ class Generator {
       if (level10_) defaults_.AddTo(&command);
       Emit(command);
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
+      if (const auto extra = level10_ ? defaults_.NextOfTale() : std::nullopt) {
+        Emit(*extra);
+        if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
+      }
     }
     Emit({{}, ExpireCommand{}});
     return std::move(stream_);

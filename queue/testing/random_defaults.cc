@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <string>
+#include <utility>
 #include <variant>
 
+#include "base/check.h"
 #include "queue/model/option_table.h"
 #include "queue/model/workflow.h"
 #include "queue/testing/command_words.h"
@@ -14,6 +17,55 @@ namespace holdfast {
 namespace {
 
 constexpr std::string_view kFifoQueue = "a.fifo";
+
+// Lines of the command language. OLD and NEW stand for the first and last job of the queue `tale`.
+constexpr std::string_view kTales[] = {
+    R"(delete-queue tale
+enqueue tale key=k unique=done
+reserve-job OLD
+bury OLD/1
+enqueue tale key=k unique=done
+kick tale bound=9 from=buried ; skip-doubles
+reserve-job NEW
+bury NEW/1
+kick-job OLD ; skip-doubles
+)",
+    R"(delete-queue tale
+enqueue tale
+reserve-job NEW lease=1ms
+expire
+reserve-job NEW lease=1h
+return NEW/2
+delete NEW/1 ; lapsed
+)",
+    R"(options tale group_max_reserved=1 group_failure=wait
+group tale g max_reserved=2 ; keep-order
+pause tale for=1h
+pause tale for=0 ; only-holds
+delete-queue tale
+)",
+    R"(options a.fifo group_max_reserved=1 group_failure=wait
+enqueue a.fifo group=g , x1 ; guarded
+enqueue a.fifo group=g , x1 ; guarded whole
+enqueue tale digest=256 ; request=77 guarded
+enqueue tale digest=512 ; request=77 guarded
+)",
+    R"(options tale retry=0:1s:9s:200
+enqueue tale lease=1h
+reserve-job NEW
+release NEW/1 ; back-off
+reserve-job NEW
+release NEW/2 ; back-off
+reserve-job NEW
+release NEW/3 ; back-off
+)",
+    R"(delete-queue tale
+enqueue tale key=k unique=naming window=1h , lease=1h
+reserve-job OLD
+reserve-job NEW
+delete-job OLD cancel
+complete NEW/1 , tale key=k unique=naming
+)"};
 
 // Few enough to collide. They differ in the bits that a KeyNote keeps.
 uint64_t FewDigests(Prng* prng) { return prng->Between(1, 2) << 8; }
@@ -146,6 +198,28 @@ void RandomDefaults::MeetRareRule(CommandBody* body) {
     *body = CompleteCommand{.held = lease, .follow_ups = {{.bytes = "next"}}};
     std::get<CompleteCommand>(*body).follow_ups[0].queue = QueueOf(*job);
   }
+}
+
+std::optional<Command> RandomDefaults::NextOfTale() {
+  if (tale_.empty() && prng_.Chance(1, 40)) tale_ = kTales[prng_.Below(std::size(kTales))];
+  if (tale_.empty()) return std::nullopt;
+  std::string line(tale_.substr(0, tale_.find('\n')));
+  tale_.remove_prefix(line.size() + 1);
+  JobId first;
+  JobId last;
+  for (const auto& [id, job] : oracle_.jobs()) {
+    if (oracle_.QueueNameOf(job) != "tale") continue;
+    if (first == JobId()) first = id;
+    last = id;
+  }
+  for (const auto& [word, id] : {std::pair("OLD", first), std::pair("NEW", last)}) {
+    const size_t at = line.find(word);
+    if (at != std::string::npos) line.replace(at, 3, std::to_string(id.value()));
+  }
+  std::string error;
+  std::optional<Command> command = ParseCommand(line, &error);
+  CHECK(command.has_value());
+  return command;
 }
 
 void RandomDefaults::AddTo(Command* command) {

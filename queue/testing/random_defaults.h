@@ -9,6 +9,7 @@
 #define HOLDFAST_QUEUE_TESTING_RANDOM_DEFAULTS_H_
 
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "base/prng.h"
@@ -23,6 +24,8 @@ class RandomDefaults {
   RandomDefaults(Prng* prng, const Oracle* oracle) : prng_(*prng), oracle_(*oracle) {}
 
   void AddTo(Command* command);
+  // An extra command, now and then. These form short tales that chance alone would not produce.
+  std::optional<Command> NextOfTale();
 
  private:
   // nullptr if no job fits.
@@ -42,6 +45,7 @@ class RandomDefaults {
   const Oracle& oracle_;
   std::string_view cancelled_queue_;
   std::string_view cancelled_key_;
+  std::string_view tale_;  // the remaining lines
 };
 
 }  // namespace holdfast
