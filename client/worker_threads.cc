@@ -152,7 +152,10 @@ Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run)
 
 bool Worker::Finish(const WorkItem& item, Verdict verdict) {
   if (stuck_.contains(&item)) return false;
-  if (item.cancel_requested()) {
+  // The handler may have given up halfway, and the server would accept a late delete.
+  const bool may_be_half_done = item.cancelled() && !item.timed_out() &&
+                                verdict.kind == Verdict::Kind::kDelete && !verdict.is_skip;
+  if (item.cancel_requested() || may_be_half_done) {
     verdict = Verdict::Snooze();
   } else if (item.timed_out()) {
     verdict = AfterTimeout(std::move(verdict), options_.job_timeout);
@@ -160,9 +163,6 @@ bool Worker::Finish(const WorkItem& item, Verdict verdict) {
       client_->warnings()->Log(kWarnSnoozeAfterTimeout, item.job().queue(),
                                absl::StrCat("Job ", item.job().id(), " timed out."));
     }
-  } else if (item.cancelled() && verdict.kind == Verdict::Kind::kDelete && !verdict.is_skip) {
-    // The handler may have given up halfway, and the server would accept a late delete.
-    verdict = Verdict::Snooze();
   }
   WarnOfLostResult(item.job(), verdict, client_->warnings());
   if (verdict.kind == Verdict::Kind::kFail && !verdict.reason.has_value()) verdict.reason.emplace();
