@@ -199,12 +199,6 @@ class Calls(unittest.TestCase):
         node.basic("Delete", lease=first.lease)
         self.assertEqual(worker.take().id, ids[1])
 
-    def test_a_worker_on_a_topic_is_logged(self) -> None:
-        node = self.node
-        node.text("push subscribe q queue:copies")
-        node.worker()
-        wait_until(lambda: "worker_on_topic" in node.log_tail())
-
     def test_the_binary_has_the_file_and_its_comments(self) -> None:
         node = self.node
         source = pathlib.Path("proto/holdfast/basic/v1/basic.proto").read_text()

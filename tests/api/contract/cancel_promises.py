@@ -31,16 +31,16 @@ class WaitingCancels(BatchContract, HistoryContract):
         subscribe = {"queues": [self.queue], "lease": span(LONG_S), **subscribe}
         return Stream(self.nodes.method("Work"), v1.WorkRequest(subscribe=subscribe))
 
-    @promise("Queue.cancel_mode", "Default: NOW.")
-    @promise("CANCEL_MODE_UNSPECIFIED", "In UpdateQueue: the default, NOW. Never in answers.")
-    @promise("CANCEL_MODE_NOW", "At once")
+    @promise("Queue.cancel_mode", "Default: AUTO.")
+    @promise("CANCEL_MODE_UNSPECIFIED", "The default, AUTO.")
+    @promise("CANCEL_MODE_AUTO", "Responses have UNSPECIFIED instead.")
     @promise("CancelledLease.lease_continues", "False: the lease has ended.")
     def test_by_default_a_cancel_acts_at_once(self) -> None:
         queue = self.call("UpdateQueue", queue={"name": self.queue},
                           update_mask={"paths": ["cancel_mode"]})
-        self.assertEqual(queue.cancel_mode, v1.CANCEL_MODE_NOW)
+        self.assertEqual(queue.cancel_mode, v1.CANCEL_MODE_UNSPECIFIED)
         self.assert_invalid("queue.cancel_mode", "UpdateQueue",
-                            queue={"name": self.queue, "cancel_mode": 3})
+                            queue={"name": self.queue, "cancel_mode": 4})
         (job_id,) = self.enqueue()
         with self.work(credits=1) as stream:
             stream.until_parts("jobs", 1)
@@ -112,16 +112,21 @@ class WaitingCancels(BatchContract, HistoryContract):
         self.reserve_none()
         self.assert_bodies()
 
-    @promise("CancelMode", "A purge always ends it at once.")
-    def test_a_purge_does_not_wait(self) -> None:
+    @promise("PurgeQueue", "reserved jobs end as their CancelMode says")
+    @promise("CANCEL_MODE_NOW", "At once")
+    def test_a_purge_waits_unless_the_mode_is_now(self) -> None:
         cancelled, other = self.lease(), self.lease()
         self.cancel(cancelled.job_id)
-        self.assertEqual(self.call("PurgeQueue", queue=self.queue).deleted_jobs, 2)
+        self.assertEqual(self.call("PurgeQueue", queue=self.queue).deleted_jobs, 1)
+        results = self.call("Touch", leases=[cancelled, other]).results
+        self.assertEqual([result.cancel_requested for result in results], [True, True])
+        self.set_queue(cancel_mode=v1.CANCEL_MODE_NOW, max_reserved=5)
+        self.call("PurgeQueue", queue=self.queue)
         for result in self.call("Touch", leases=[cancelled, other]).results:
             self.assert_item(result, "NOT_FOUND", "JOB_NOT_FOUND")
 
     @promise("CANCEL_MODE_WAIT", "Until then it counts towards its group, its batch and")
-    @promise("CancelMode", "after DeleteJobs or CancelBatch")
+    @promise("CancelMode", "after DeleteJobs, CancelBatch or PurgeQueue")
     def test_the_job_keeps_its_group_and_its_batch(self) -> None:
         self.set_queue(group_max_reserved=1)
         running, _ = self.fill({"group": "a"}, {"group": "a"})

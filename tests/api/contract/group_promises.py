@@ -159,7 +159,7 @@ class GroupOptions(GroupContract):
         self.settle("Delete", lease)
         self.take([a2])
 
-    @promise("Queue.group_failure", "Default: NEXT.")
+    @promise("Queue.group_failure", "Default: NEXT")
     @promise("GROUP_FAILURE_NEXT", "They go on.")
     def test_next(self) -> None:
         self.assertEqual(self.set_queue(group_max_reserved=1).group_failure, v1.GROUP_FAILURE_NEXT)

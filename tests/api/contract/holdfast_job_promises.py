@@ -22,18 +22,23 @@ class Enqueue(Contract):
         for count in (0, 1001):
             self.assert_invalid("jobs", "Enqueue", queue=self.queue, jobs=[v1.JobSpec()] * count)
 
-    @promise("Enqueue", "The accepted ones get rising ids in the order given.")
+    @promise("Enqueue", "They get rising ids in the order given.")
     def test_ids_rise_in_the_order_given(self) -> None:
         ids = self.enqueue(*[b"%d" % i for i in range(100)])
         self.assertEqual(ids, sorted(set(ids)))
         self.assertEqual([job.body for job in self.reserve(100)], [b"%d" % i for i in range(100)])
 
-    @promise("Enqueue", "Each job is accepted or refused on its own")
-    @promise("Enqueue", "Item errors: QUEUE_FULL_JOBS, QUEUE_FULL_BYTES (repeat later).")
+    @promise("Enqueue", "It adds all of them or none")
+    @promise("Enqueue", "INVALID_ARGUMENT if the jobs could never fit")
+    @promise("EnqueueRequest.per_job_results", "each job is added or refused on its own")
     def test_jobs_beyond_what_the_queue_holds_are_refused(self) -> None:
         self.set_queue(max_bytes=1000)
         jobs = [v1.JobSpec(body=bytes(size)) for size in (500, 900, 10)]
-        first, second, third = self.call("Enqueue", queue=self.queue, jobs=jobs).results
+        self.assert_refused(self.refusal("Enqueue", queue=self.queue, jobs=jobs),
+                            "INVALID_ARGUMENT", "INVALID_FIELD")
+        self.assertEqual(self.counts().total_enqueued, 0)
+        first, second, third = self.call("Enqueue", queue=self.queue, jobs=jobs,
+                                         per_job_results=True).results
         self.assert_done([first, third], 2)
         self.assert_item(second, "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
         self.assertEqual(second.job_id, 0)
@@ -315,7 +320,7 @@ class Kicking(Contract):
         for count in (0, 1001):
             self.assert_invalid("job_ids", "KickJobs", job_ids=[1] * count)
 
-    @promise("KickJobs", "Item errors: JOB_NOT_FOUND, JOB_NOT_KICKABLE.")
+    @promise("KickJobs", "Item errors: JOB_NOT_FOUND, JOB_NOT_KICKABLE")
     def test_only_buried_and_delayed_jobs_can_be_kicked(self) -> None:
         ready, gone = self.enqueue(b"1", b"2")
         self.call("DeleteJobs", job_ids=[gone])

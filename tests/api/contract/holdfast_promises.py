@@ -42,7 +42,7 @@ class Errors(Contract):
         result = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()] * 2).results[1]
         self.assertGreater(Refusal.of(result.error).retry_s or 0, 0)
 
-    @promise("holdfast.proto", "A call for many jobs succeeds as a call, and each job's result has")
+    @promise("holdfast.proto", "Any other call for many jobs succeeds as a call")
     def test_each_job_has_its_own_error(self) -> None:
         job = self.enqueue()[0]
         results = self.call("DeleteJobs", job_ids=[job, job]).results
@@ -98,27 +98,30 @@ class RequestIds(Contract):
             self.assertEqual(first.results, again.results)
         self.assertEqual(self.counts().ready, 1)
 
-    @promise("holdfast.proto", "Refusals are remembered as well")
     @promise("holdfast.proto", 'has "replayed": "true" in ErrorInfo.metadata')
     def test_a_refusal_is_repeated_as_such(self) -> None:
         self.set_queue(max_jobs=1)
-        first = Refusal.of(self.enqueue_as("a", 2).results[1].error)
+        first = Refusal.of(self.enqueue_as("a", 2, per_job_results=True).results[1].error)
         self.call("PurgeQueue", queue=self.queue)
-        again = Refusal.of(self.enqueue_as("a", 2).results[1].error)
+        again = Refusal.of(self.enqueue_as("a", 2, per_job_results=True).results[1].error)
         self.assertEqual((first.reason, again.reason), ("QUEUE_FULL_JOBS", "QUEUE_FULL_JOBS"))
         self.assertEqual(
             (first.metadata.get("replayed"), again.metadata.get("replayed")), (None, "true")
         )
 
-    @promise(
-        "holdfast.proto",
-        "it gets the answer to the first content, or INVALID_ARGUMENT for the field request_id if "
-        "that answer has another number of items",
-    )
+    @promise("holdfast.proto", "the refusal of a whole enqueue is not remembered")
+    def test_a_refused_enqueue_can_be_repeated(self) -> None:
+        self.set_queue(max_jobs=2)
+        (first,) = self.enqueue()
+        self.assert_refused(self.refused_as("a", 2), "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
+        self.call("DeleteJobs", job_ids=[first])
+        self.assert_done(self.enqueue_as("a", 2).results, 2)
+
+    @promise("holdfast.proto", "an id that returns with other jobs fails with INVALID_ARGUMENT")
     def test_an_id_is_good_for_one_content(self) -> None:
-        first = self.enqueue_as("a", 3)
-        other = self.enqueue_as("a", jobs=[v1.JobSpec(body=b"other")] * 3)
-        self.assertEqual(other.results, first.results)
+        self.enqueue_as("a", 3)
+        other = self.refused_as("a", jobs=[v1.JobSpec(body=b"other")] * 3)
+        self.assert_invalid_as("request_id", other)
         for count in (2, 4):
             self.assert_invalid_as("request_id", self.refused_as("a", count))
         self.assertEqual(self.counts().total_enqueued, 3)

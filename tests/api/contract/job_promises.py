@@ -132,13 +132,14 @@ class Specs(Contract):
         "JobSpec.dedup_key",
         "This holds even if the earlier job is gone: done, deleted by id, or purged.",
     )
-    @promise("JobSpec.dedup_key", "DeleteQueue forgets the queue's keys; PurgeQueue does not.")
-    def test_a_dedup_key_outlives_its_job(self) -> None:
-        done, deleted, purged = (self.enqueue(dedup_key=key)[0] for key in ("a", "b", "c"))
+    @promise("JobSpec.dedup_key", "DeleteQueue forgets the queue's keys.")
+    def test_a_key_with_the_scope_window_outlives_its_job(self) -> None:
+        jobs = [v1.JobSpec(dedup_key=key, dedup_scope=v1.DEDUP_SCOPE_WINDOW) for key in "abc"]
+        results = self.call("Enqueue", queue=self.queue, jobs=jobs).results
+        done, deleted, purged = (result.job_id for result in results)
         self.call("Delete", leases=[self.reserve()[0].lease])
         self.call("DeleteJobs", job_ids=[deleted])
         self.call("PurgeQueue", queue=self.queue)
-        jobs = [v1.JobSpec(dedup_key=key) for key in ("a", "b", "c")]
         results = self.call("Enqueue", queue=self.queue, jobs=jobs).results
         self.assertEqual(
             [(result.job_id, result.deduplicated) for result in results],

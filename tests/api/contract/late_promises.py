@@ -11,14 +11,15 @@ from tests.api.contract.stubs import v1
 class LateLeases(OutboxContract):
     def expired(self, **fields: Any) -> Any:
         """Returns a job as it was handed out, once it is ready again."""
-        self.set_queue(retry_policy={})
+        self.set_queue(retry_policy={"backoff_min": span(0)})
         self.enqueue()
         (job,) = self.reserve(lease=span(0.001), **fields)
         self.eventually(lambda: self.peek(job.id).state == v1.JOB_STATE_READY)
         return job
 
     def assert_over(self, lease: Any, **fields: Any) -> None:
-        for method in "Delete", "Release", "Touch":
+        # A refused release also ends the right to a late delete.
+        for method in "Release", "Delete", "Touch":
             self.assert_item(self.call(method, leases=[lease], **fields).results[0],
                              "FAILED_PRECONDITION", "LEASE_INVALID")
 

@@ -9,13 +9,13 @@ UNIQUE = {"dedup_key": "k", "dedup_scope": v1.DEDUP_SCOPE_DONE}
 
 class StrictBatches(BatchContract):
     @promise("BatchSpec.strict", "A kicked job is pending again")
-    @promise("BatchSpec.strict", "Default: unchanged, at first false.")
+    @promise("BatchSpec.strict", "every new batch is strict")
     @promise("Batch.failed", "except in a strict batch that has not ended")
     @promise("Batch.strict", "Not set in Job.ended_batch.")
     def test_a_kicked_job_is_pending_again(self) -> None:
         self.fill({})
-        self.assertFalse(self.batch().strict)
-        self.fill({}, strict=True)
+        self.assertTrue(self.batch().strict)
+        self.fill({})
         self.fill(close=True, state=CLOSED)
         self.assertTrue(self.batch().strict)
         first, second = self.reserve(2)
@@ -50,14 +50,16 @@ class StrictBatches(BatchContract):
     @promise("JOB_IN_OTHER_BATCH", "The job was not added.")
     def test_a_job_of_another_batch_is_not_adopted(self) -> None:
         (earlier,) = self.fill(UNIQUE, name="other")
-        answer = self.call("Enqueue", queue=self.queue, jobs=[UNIQUE, {}],
+        answer = self.call("Enqueue", queue=self.queue, jobs=[UNIQUE, {}], per_job_results=True,
                            batch=self.spec(strict=True, close=True))
         self.assert_item(answer.results[0], "FAILED_PRECONDITION", "JOB_IN_OTHER_BATCH")
         self.assert_done(answer.results[1:], 1)
         self.assertEqual((answer.batch_state, counts_of(self.batch())), (OPEN, {"pending": 1}))
         self.assertEqual((self.peek(earlier).batch, self.counts().ready), ("other", 2))
-        self.assertEqual(self.fill(UNIQUE, name="lenient"), [earlier])
-        self.assertEqual(self.batch("lenient").total, 0)
+        self.assert_refused(self.refusal("Enqueue", queue=self.queue, jobs=[{}, UNIQUE],
+                                         batch={"name": "whole"}),
+                            "FAILED_PRECONDITION", "JOB_IN_OTHER_BATCH")
+        self.assertEqual(self.counts().ready, 2)
 
     @promise("BatchSpec.strict", "a replaced job leaves the total")
     def test_a_replaced_member_leaves_the_total(self) -> None:

@@ -1,4 +1,4 @@
-"""holdfast.proto: warnings about jobs and workers, and their rejection."""
+"""holdfast.proto: warnings and guards about jobs."""
 
 import functools
 
@@ -10,6 +10,7 @@ from tests.api.contract.stubs import v1
 
 ORDERED = {"group_max_reserved": 1, "group_failure": "GROUP_FAILURE_WAIT"}
 REJECTS = promise("holdfast.proto", "fails with WARNING_REJECTED instead, and changes nothing")
+GUARDS = promise("holdfast.proto", 'unless the request header "holdfast-accept" lists that code')
 
 
 def codes(warnings):
@@ -52,12 +53,17 @@ class WarningCase(Contract):
 
 
 class Producers(WarningCase):
-    @REJECTS
+    @GUARDS
     def test_delay_beyond_the_ttl_of_the_queue(self):
         self.set_queue(ttl=span(LONG_S))
         self.assert_quiet("Enqueue", queue=self.queue, jobs=[{"delay": span(LONG_S / 2)}])
-        self.assert_trap("delay_beyond_ttl", "Enqueue", queue=self.queue,
-                         jobs=[{}, {"delay": span(2 * LONG_S)}])
+        call = {"queue": self.queue, "jobs": [{}, {"delay": span(2 * LONG_S)}], "request_id": "a"}
+        self.assert_rejection(self.refusal("Enqueue", **call), "delay_beyond_ttl")
+        self.assertEqual(self.counts().total_enqueued, 1)
+        response = self.nodes.method("Enqueue")(v1.EnqueueRequest(**call), timeout=CALL_S,
+                                                metadata=[("holdfast-accept", "delay_beyond_ttl")])
+        self.assert_done(response.results, 2)
+        self.assertEqual(codes(response.warnings), [])
 
     @REJECTS
     def test_ordered_queue_gets_a_job_without_a_group(self):
@@ -74,42 +80,25 @@ class Producers(WarningCase):
         self.assert_trap("delayed_job_overtaken", "Enqueue", queue=self.queue,
                          jobs=[{"group": "a"}])
 
-    @REJECTS
-    def test_batch_does_not_wait_for_a_duplicate(self):
-        self.enqueue(dedup_key="k")
-        add = {"queue": self.queue, "jobs": [{"dedup_key": "k"}]}
-        self.assert_trap("batch_skips_duplicate", "Enqueue", batch={"name": "a"}, **add)
-        self.assert_quiet("Enqueue", batch={"name": "b", "strict": True}, **add)
+    @GUARDS
+    @promise("JobSpec.dedup_key", "a job that is removed before its first hand-out frees its key")
+    def test_cancelled_job_keeps_its_key_only_if_it_had_started(self):
+        code = "duplicate_of_cancelled_job"
+        cancel = {"key": {"queue": self.queue, "dedup_key": "k"}, "cancel_reserved": True}
+        (first,) = self.enqueue(dedup_key="k")
+        self.call("DeleteJobs", **cancel)
+        (second,) = self.enqueue(dedup_key="k")
+        self.assertTrue(first < second == self.reserve()[0].id)
+        self.call("DeleteJobs", **cancel)
+        again = {"queue": self.queue, "jobs": [{"dedup_key": "k"}, {}]}
+        self.assert_rejection(self.refusal("Enqueue", **again), code)
+        with Stream(self.nodes.method("EnqueueStream"), v1.EnqueueStreamRequest(**again)) as stream:
+            guarded, added = stream.until_parts("acknowledgements", 1)[0].results
+        self.assert_rejection(Refusal.of(guarded.error), code)
+        self.assertIn(f"Job {second} had this key.", guarded.error.message)
+        self.assertEqual(self.listed(v1.JOB_STATE_READY), [added.job_id])
 
-    @promise("EnqueueResponse.warnings", "Warnings about this call.")
-    def test_cancelled_job_keeps_its_key(self):
-        node, code = self.nodes[0].stubs[0], "duplicate_of_cancelled_job"
-        again = {"queue": self.queue, "jobs": [{"dedup_key": "k"}]}
-        for _ in range(2):
-            self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [])
-        node.DeleteJobs(v1.DeleteJobsRequest(key={"queue": self.queue, "dedup_key": "k"}))
-        self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [code])
-        with Stream(node.EnqueueStream, v1.EnqueueStreamRequest(**again)) as stream:
-            self.assertEqual(codes(stream.until_parts("acknowledgements", 1)[0].warnings), [code])
-        again["jobs"][0]["on_repeat"] = "ON_REPEAT_REPLACE"
-        self.assertEqual(codes(node.Enqueue(v1.EnqueueRequest(**again)).warnings), [])
-        self.assertEqual(self.counts().ready, 1)
-
-    @promise("EnqueueResponse.warnings", "Warnings about this call.")
-    def test_purged_job_keeps_its_key(self):
-        node = self.nodes[0].stubs[0]
-
-        def enqueue(key):
-            request = v1.EnqueueRequest(queue=self.queue, jobs=[{"dedup_key": key}])
-            return codes(node.Enqueue(request).warnings)
-
-        self.assertEqual(enqueue("old") + enqueue("old"), [])
-        node.PurgeQueue(v1.PurgeQueueRequest(queue=self.queue))
-        self.assertEqual(enqueue("old"), ["duplicate_of_removed_job"])
-        self.assertEqual(enqueue("new") + enqueue("new"), [])
-        self.assertEqual(enqueue("old"), ["duplicate_of_removed_job"])
-
-    @promise("holdfast.proto", "On an EnqueueStream, the header applies to each message.")
+    @promise("holdfast.proto", "On an EnqueueStream, both headers apply to each message.")
     def test_stream_rejects_one_message_and_goes_on(self):
         self.set_queue(**ORDERED)
         messages = [v1.EnqueueStreamRequest(queue=self.queue, jobs=[job])
@@ -123,45 +112,43 @@ class Producers(WarningCase):
 
 
 class Operators(WarningCase):
-    def bury_in_batch(self, name, strict):
-        batch = {"name": name, "strict": strict, "on_success": {"queue": self.queue, "job": {}}}
+    def bury_in_batch(self, name, close):
+        batch = {"name": name, "close": close, "on_success": {"queue": self.queue, "job": {}}}
         self.call("Enqueue", queue=self.queue, jobs=[{}], batch=batch)
         lease = self.reserve()[0].lease
         self.call("Bury", leases=[lease])
         return lease.job_id
 
     @REJECTS
-    def test_kick_cannot_save_a_default_batch(self):
-        in_strict = self.bury_in_batch("a", strict=True)
-        by_id = self.bury_in_batch("b", strict=False)
-        self.bury_in_batch("c", strict=False)
-        self.assert_quiet("KickJobs", job_ids=[in_strict])
+    def test_kick_cannot_save_a_batch_that_has_ended(self):
+        in_open = self.bury_in_batch("a", close=False)
+        by_id = self.bury_in_batch("b", close=True)
+        self.bury_in_batch("c", close=True)
+        self.assert_quiet("KickJobs", job_ids=[in_open])
         self.assert_trap("batch_stays_failed", "KickJobs", job_ids=[by_id])
         self.assert_trap("batch_stays_failed", "Kick", queue=self.queue, max_jobs=5)
 
     @REJECTS
-    def test_rejected_cancel_changes_no_shard(self):
-        self.set_queue(**ORDERED)
-        running = self.enqueue(group="a")
-        self.reserve()
-        others = [self.enqueue(queue=f"{self.queue}-{i}")[0] for i in range(16)]
-        response = self.assert_trap("cancel_breaks_order", "DeleteJobs", cancel_reserved=True,
-                                    job_ids=others[:8] + running)
+    def test_rejected_kick_changes_no_shard(self):
+        failed = self.bury_in_batch("a", close=True)
+        others = [self.enqueue(queue=f"{self.queue}-{i}", buried=True)[0] for i in range(8)]
+        response = self.assert_trap("batch_stays_failed", "KickJobs", job_ids=[*others, failed])
         self.assert_done(response.results, 9)
-        response = self.strict("cancel_breaks_order", "DeleteJobs", job_ids=others[8:])
-        self.assert_done(response.results, 8)
 
-    @REJECTS
-    def test_cancel_by_key_warns_unless_it_waits(self):
+    @promise("CANCEL_MODE_AUTO", "if the job has a group and the queue is ordered")
+    def test_cancelled_or_purged_job_keeps_its_place_in_an_ordered_group(self):
         self.set_queue(**ORDERED)
         cancel = {"key": {"queue": self.queue, "dedup_key": "k"}, "cancel_reserved": True}
-        self.enqueue(group="a", dedup_key="k", dedup_scope="DEDUP_SCOPE_DONE")
-        self.reserve()
-        self.assert_trap("cancel_breaks_order", "DeleteJobs", **cancel)
-        self.set_queue(cancel_mode="CANCEL_MODE_WAIT")
-        self.enqueue(group="a", dedup_key="k", dedup_scope="DEDUP_SCOPE_DONE")
-        self.reserve()
-        self.assert_quiet("DeleteJobs", **cancel)
+        for method, fields in ("DeleteJobs", cancel), ("PurgeQueue", {"queue": self.queue}):
+            self.enqueue(group="a", dedup_key="k", dedup_scope="DEDUP_SCOPE_DONE")
+            (running,) = self.reserve()
+            self.call(method, **fields)
+            (later,) = self.enqueue(group="a")
+            self.reserve_none()
+            self.call("Delete", leases=[running.lease])
+            (job,) = self.reserve()
+            self.assertEqual(job.id, later)
+            self.call("Delete", leases=[job.lease])
 
 
 class Workers(WarningCase):
@@ -172,7 +159,7 @@ class Workers(WarningCase):
         self.assert_done(response.results, 1)
         return codes(response.warnings)
 
-    @promise("holdfast.proto", "The server never rejects a settlement.")
+    @promise("holdfast.proto", "The server never rejects a Work stream or a settlement.")
     def test_follow_up_does_not_suit_its_queue(self):
         code, target = "job_without_group", self.queue + "-next"
         self.call("UpdateQueue", queue={"name": target, **ORDERED})
@@ -180,37 +167,41 @@ class Workers(WarningCase):
         self.assertEqual(self.complete(code, target, {"group": "a"}), [])
         code = "delay_beyond_ttl"
         self.assertEqual(self.complete(code, self.queue, doomed_job()), [code])
+        self.eventually(lambda: self.counts().buried == 1)
 
     @promise("CompleteResponse.warnings", "Warnings about this call.")
     def test_follow_up_reuses_the_key_of_its_job(self):
         code = "follow_up_dropped"
-        self.assertEqual(self.complete(code, self.queue, {"dedup_key": "a"}, dedup_key="a"), [code])
+        self.assertEqual(self.complete(code, self.queue, {"dedup_key": "a", "body": b"x"},
+                                       dedup_key="a"), [code])
+        page = {"dedup_key": "c", "body": b"page 2"}
+        self.assertEqual(self.complete(code, self.queue, page, dedup_key="c"), [])
+        self.assertEqual(self.reserve()[0].body, b"page 2")
         unique = {"dedup_key": "b", "dedup_scope": "DEDUP_SCOPE_DONE"}
         self.assertEqual(self.complete(code, self.queue, unique, **unique), [])
 
-    def work(self, rejected, limit):
-        subscribe = v1.Subscribe(queues=[self.queue], credits=1, max_attempts={self.queue: limit})
-        return Stream(self.rejecting(rejected, "Work"), v1.WorkRequest(subscribe=subscribe))
-
-    def assert_worker_trap(self, code, limit, harmless_limit):
-        self.enqueue(b"a", b"b")
-        with self.work(code, limit) as stream:
-            self.assert_rejection(Refusal.of_call(stream.end()), code)
-            self.assertEqual(stream.answers, [])
-        self.assertEqual(self.counts().ready, 2)
-        with self.work(code, harmless_limit) as stream:
-            stream.until_parts("jobs", 1)
-            self.assertEqual(stream.parts("warnings"), [])
-        with self.work("delay_beyond_ttl", limit) as stream:
-            self.assertEqual(codes(stream.until_parts("warnings", 1)), [code])
-            stream.until_parts("jobs", 1)
-
-    @promise("Subscribe.max_attempts", "The server uses it only for warnings")
-    def test_policy_of_the_queue_overrides_the_worker(self):
-        self.set_queue(retry_policy={"max_attempts": 25, "backoff_min": span(1)})
-        self.assert_worker_trap("worker_retries_ignored", 1, harmless_limit=25)
-
-    @promise("Subscribe.max_attempts", "The server uses it only for warnings")
-    def test_limit_of_the_worker_bypasses_dead_letters(self):
-        self.set_queue(dead_letter_queue=self.queue + "-dead")
-        self.assert_worker_trap("worker_skips_dead_letters", 1, harmless_limit=0)
+    @promise("FollowUp.job", "gets that of the completed job if its queue is ordered")
+    def test_follow_ups_of_a_run_inherit_its_group_in_order(self):
+        ordered, plain = self.queue + "-ordered", self.queue + "-plain"
+        self.call("UpdateQueue", queue={"name": ordered, **ORDERED})
+        self.set_queue(group_runs=True)
+        self.enqueue(b"1", b"2", b"3", group="anna")
+        first, second, third = self.reserve(3)
+        settlements = [{"complete_job": {"lease": job.lease, "follow_ups": [
+            {"queue": ordered, "job": {"body": job.body, "attributes": {"a": "b"}, **own}},
+            *([] if own else [{"queue": plain, "job": {}}])]}}
+            for job, own in ((first, {}), (second, {"group": "anna"}))]
+        request = v1.WorkRequest(subscribe={"queues": [self.queue]}, settlements=settlements)
+        with Stream(self.nodes.method("Work"), request) as stream:
+            for result in stream.until_parts("results", 2):
+                self.assert_done(result.results, 1)
+        for replayed in False, True:
+            response = self.call("Complete", lease=third.lease, request_id=self.queue[-100:],
+                                 follow_ups=[{"queue": ordered, "job": {"body": third.body}}])
+            self.assertEqual(response.replayed, replayed)
+        for body in b"1", b"2", b"3":
+            (job,) = self.reserve(queues=[ordered])
+            self.assertEqual((job.body, job.group), (body, "anna"))
+            self.assertEqual(dict(job.attributes), {} if body == b"3" else {"a": "b"})
+            self.call("Delete", leases=[job.lease])
+        self.assertEqual(self.reserve(queues=[plain])[0].group, "")

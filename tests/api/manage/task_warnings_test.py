@@ -129,7 +129,7 @@ class TaskWarningsTest(WhyCase):
                 sees = "dead*" in queues and (len(words) == 1 or "q" in queues)
                 self.assertEqual("boom" in shown, sees, shown)
 
-    def test_move_warns_only_if_a_selected_job_overtakes_a_failed_one(self) -> None:
+    def test_move_is_guarded_only_if_a_selected_job_overtakes_a_failed_one(self) -> None:
         self.cli("queue", "set", "q", "--group-ordered")
         _, second, _ = self.add("q", 3, group="a")
         self.node.call("Release", leases=[self.take("q")["lease"]], mode="fail", delay="1h")
@@ -139,22 +139,26 @@ class TaskWarningsTest(WhyCase):
         self.assertEqual(self.run_task("MOVE", "q", job_ids=[free], **move), [])
         self.assertEqual(self.run_task("MOVE", "q", filter={"group": "b"}, **move), [])
         self.cli("queue", "group", "pause", "q", "a")
-        self.assertEqual(self.run_task("MOVE", "q", job_ids=[second], **move),
-                         ["move_breaks_order"])
+        spec = {"action": "TASK_ACTION_MOVE", "queue": "q", "job_ids": [second], **move}
+        error = self.node.post("Manage/StartTask", 409, spec=spec)
+        self.assertIn("--accept move_breaks_order", error["message"])
+        task = self.node.manage("StartTask?accept=move_breaks_order", spec=spec)
+        self.node.await_task(task["id"])
+        self.assertEqual(self.counts("new"), {"ready": 3})
         for state in "JOB_STATE_DELAYED", READY:
             self.assertEqual(self.run_task("MOVE", "q", state=state, target_queue="new"), [])
 
-    def test_retry_warns_of_a_batch_that_is_not_strict(self) -> None:
-        for name in "strict", "plain":
-            self.node.call("Enqueue", queue="q", jobs=[{}, {}, {"delay": "1h"}], batch={
-                "name": name, "strict": name == "strict",
+    def test_retry_warns_of_a_batch_that_has_ended(self) -> None:
+        for name in "open", "ended":
+            self.node.call("Enqueue", queue="q", jobs=[{}, {}], batch={
+                "name": name, "close": name == "ended",
                 "on_success": {"queue": "summary", "job": {}}})
         *_, last = self.node.bury_ready("q")
         self.assert_rejected("batch_stays_failed", "RETRY", BURIED)
-        self.assertEqual(self.run_task("RETRY", "q", filter={"batch": "strict"}), [])
+        self.assertEqual(self.run_task("RETRY", "q", filter={"batch": "open"}), [])
         self.assertEqual(self.run_task("RETRY", "q", job_ids=[last]), ["batch_stays_failed"])
         self.assertEqual(self.run_task("RETRY", "q"), ["batch_stays_failed"])
-        self.assertEqual(self.counts("q"), {"ready": 4, "delayed": 2})
+        self.assertEqual(self.counts("q"), {"ready": 4})
 
 
 if __name__ == "__main__":

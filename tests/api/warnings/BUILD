@@ -4,6 +4,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     name = name,
     size = "medium",
     srcs = [
+        "push_case.py",
         "warning_case.py",
         "//tests/api/features:feature_node.py",
         "//tests/api/features:job_times.py",
@@ -44,3 +45,22 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "callers_test",
     "crossings_test",
 ]]
+
+holdfast_python_test(
+    name = "old_levels_test",
+    size = "medium",
+    srcs = [
+        "warning_case.py",
+        "//tests/api/features:feature_node.py",
+        "//tests/api/features:job_times.py",
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//tests/data:level9/killed.tar.xz",
+    ],
+    main = "old_levels_test.py",
+    tags = ["no-tsan"],
+)

@@ -11,7 +11,7 @@ from tests.api.contract.stubs import v1
 from tests.api.warnings.warning_case import WarningCase
 from tests.harness.wait import wait_until
 
-RELEASES_TO_WARN = 10
+RELEASES = 4
 BRIEF, LONG = "0.05s", "3600s"
 
 
@@ -51,23 +51,63 @@ class CallerCase(WarningCase):
 
 
 class ExpiredLeaseTest(CallerCase):
-    def expired_lease(self, backoff: str = LONG) -> Any:
+    def expired_lease(self, backoff: str = LONG, attempts: int = 5) -> Any:
         self.set_queue(
-            retry_policy={"max_attempts": 5, "backoff_min": backoff, "backoff_max": backoff})
+            retry_policy={"max_attempts": attempts, "backoff_min": backoff, "backoff_max": backoff})
         self.enqueue(lease=BRIEF)
         lease = self.lease(length=BRIEF)
         wait_until(lambda: not int(self.quiet("GetQueue", name="q")["counts"].get("reserved", 0)))
         return lease
 
-    def test_each_late_call_names_its_lease(self) -> None:
+    def late(self, method: str, /, **fields: Any) -> str:
+        return self.failed(403, "LEASE_INVALID", f"{method}?warnings=error", **fields)
+
+    def test_late_delete_or_complete_finishes_the_job(self) -> None:
+        for attempts in 5, 1:
+            self.quiet("Delete", leases=[self.expired_lease(attempts=attempts)])
+            self.quiet("Complete", lease=self.expired_lease(attempts=attempts),
+                       follow_ups=[{"queue": "next", "job": {}}])
+            self.assertEqual(self.jobs_by_state(), {})
+        wait_until(lambda: self.jobs_by_state("next") == {"ready": 2})
+
+    def test_late_delete_on_a_stream_counts_unless_its_library_ends_handlers_early(self) -> None:
+        library = {"worker": {"version": "holdfast-cpp/0.5.0"}}
+        old = self.work("other", credits=1, **library)
+        for stream in (self.work("other", credits=1),
+                       self.work("other", credits=1, returns_lost_jobs=True, **library)):
+            for action in "delete_jobs", "complete_job":
+                lease = self.expired_lease()
+                self.settle(old, action, lease)
+                self.assertEqual(self.jobs_by_state(), {"delayed": 1})
+                self.assertEqual(self.settle(stream, action, lease), [])
+                self.assertEqual(self.jobs_by_state(), {})
+        self.enqueue()
+        self.settle(old, "complete_job", self.lease())
+        self.assertEqual(self.jobs_by_state(), {})
+
+    def test_late_release_of_a_job_that_is_set_aside_has_no_ready_time(self) -> None:
+        self.set_queue(retry_policy={"backoff_min": "0s"})
+        self.enqueue()
+        (job,) = self.quiet("Reserve", queues=["q"], lease=LONG, knows_waits=True)["jobs"]
+        lease = job["lease"]
+        self.quiet("AddSteps", lease=lease,
+                   steps=[{"kind": "STEP_KIND_TIMER", "name": "remind", "delay": LONG}])
+        self.quiet("Touch", leases=[lease], lease="0.001s")
+        wait_until(lambda: not self.node.reserve("q")
+                   and int(self.quiet("GetQueue", name="q")["counts"].get("set_aside", 0)))
+        (result,) = self.quiet("Release", leases=[lease], mode="RELEASE_MODE_FAIL",
+                               allow_late=True)["results"]
+        self.assertEqual((result["state"], result.get("ready_time")), ("JOB_STATE_DELAYED", None))
+
+    def test_each_other_late_call_names_its_lease(self) -> None:
         lease = self.expired_lease()
         name = f"The lease {lease['job_id']}:{lease['token']} expired "
         calls: dict[str, Any] = {method: {"leases": [lease]}
-                                 for method in ("Delete", "Release", "Bury", "Touch")}
+                                 for method in ("Release", "Bury", "Touch", "Delete")}
         calls["Complete"] = {"lease": lease}
         calls["AddSteps"] = {"lease": lease, "steps": [{"name": "a", "kind": "STEP_KIND_VALUE"}]}
         for method, fields in calls.items():
-            message = self.warned("lease_expired", f"{method}?warnings=error", **fields)
+            message = self.late(method, **fields)
             self.assertRegex(message, name + r"[\d.]+m?s ago\. Leases of this job last 50ms")
         self.assert_logged(name)
         for subject in ({"queue": "q"}, {"job_id": lease["job_id"]}):
@@ -76,7 +116,7 @@ class ExpiredLeaseTest(CallerCase):
 
     def test_late_settlements_on_a_stream(self) -> None:
         lease, stream = self.expired_lease(), self.work("other", credits=1)
-        actions = ("delete_jobs", "release_jobs", "bury_jobs", "touch_jobs", "complete_job")
+        actions = ("release_jobs", "delete_jobs", "bury_jobs", "touch_jobs", "complete_job")
         for count, action in enumerate(actions, 1):
             self.assertEqual(self.settle(stream, action, lease), ["lease_expired"] * count)
 
@@ -85,80 +125,98 @@ class ExpiredLeaseTest(CallerCase):
         failed = self.lease()
         self.quiet("Release", leases=[failed], mode="RELEASE_MODE_FAIL")
         running = self.lease()
-        self.warned("lease_expired", "Delete", leases=[expired])
-        self.assertIn("error", self.quiet("Delete", leases=[failed])["results"][0])
-        self.quiet("Delete", leases=[{**running, "token": 99}])
-        self.quiet("Touch", leases=[running])
-        self.quiet("Delete", leases=[running])
+        self.assertIn("[lease_expired]", self.late("Delete", leases=[expired]))
+        for lease in failed, {**running, "token": 99}:
+            self.assertNotIn("[lease_expired]", self.late("Delete", leases=[lease]))
         self.quiet("Delete", leases=[running])
 
     def test_worker_needs_no_permission_to_inspect(self) -> None:
         lease = self.expired_lease()
         self.use_token("work:q")
-        self.warned("lease_expired", "Delete", leases=[lease])
+        self.assertIn("[lease_expired]", self.late("Touch", leases=[lease]))
 
 
 class PlainReleaseTest(CallerCase):
-    def test_repeated_plain_release_warns(self) -> None:
+    def test_third_plain_release_backs_off_without_a_failure(self) -> None:
+        self.set_queue(retry_policy={"max_attempts": 1, "backoff_min": LONG})
         bad, behind = self.enqueue(), self.enqueue()
-        for _ in range(RELEASES_TO_WARN - 1):
-            self.quiet("Release", leases=[self.lease()])
-        self.assertNotIn("job_returns", self.causes(queue="q"))
-        message = self.warned("release_repeats_job", "Release", leases=[self.lease()], delay="0s")
-        self.assertIn(f"Job {bad} has been released 10 times.", message)
-        self.assert_logged("release_repeats_job")
+        for state in "READY", "READY", "DELAYED":
+            lease = self.lease()
+            (result,) = self.quiet("Release", leases=[lease])["results"]
+            self.assertEqual((lease["job_id"], result["state"]), (bad, f"JOB_STATE_{state}"))
+        self.assertEqual(self.lease()["job_id"], behind)
+        self.assertEqual(self.quiet("Peek", job_id=bad)["job"].get("failures", 0), 0)
+
+    def test_why_names_a_job_that_keeps_returning(self) -> None:
+        bad, behind = self.enqueue(), self.enqueue()
+        for _ in range(10):
+            self.quiet("Release", leases=[self.lease()], delay="0s")
         self.assertIn(f"job {bad} keeps coming back", self.causes(queue="q")["job_returns"])
-        lease = self.lease()
+        self.lease()
         for subject in ({"queue": "q"}, {"job_id": bad}, {"job_id": behind}):
             self.assertEqual(next(iter(self.causes(**subject))), "job_returns")
-        self.assertEqual(self.settle(self.work("other", credits=1), "release_jobs", lease),
-                         ["release_repeats_job"])
+
+    def test_exhausted_attempts_make_a_dead_letter(self) -> None:
+        self.set_queue(dead_letter_queue="dead")
+        for _ in range(3):
+            self.enqueue()
+        lease = self.lease()
+        self.failed(400, "INVALID_FIELD", "Complete", lease=lease, attempts_exhausted=True)
+        self.quiet("Complete", lease=lease, mode="COMPLETE_MODE_BURY", attempts_exhausted=True)
+        self.quiet("Bury", leases=[self.lease()], attempts_exhausted=True)
+        self.quiet("Bury", leases=[self.lease()])
+        wait_until(lambda: self.jobs_by_state("dead") == {"ready": 2})
+        self.assertEqual(self.jobs_by_state(), {"buried": 1})
 
     def test_snoozes_failures_and_a_stop_are_quiet(self) -> None:
         for queue, fields in {"snoozes": {"delay": "0.001s"},
                               "fails": {"mode": "RELEASE_MODE_FAIL", "delay": "0s"}}.items():
             self.enqueue(queue)
-            for _ in range(RELEASES_TO_WARN):
+            for _ in range(10):
                 self.quiet("Release", leases=[self.lease(queue)], **fields)
-            self.quiet("Release", leases=[self.lease(queue)])
+            self.quiet("Release", leases=[self.lease(queue)], mode="RELEASE_MODE_RETURN")
             self.assertNotIn("job_returns", self.causes(queue=queue))
 
-    def test_releases_of_the_libraries_are_quiet(self) -> None:
+    def test_releases_of_the_libraries_do_not_back_off(self) -> None:
         self.enqueue()
-        for number in range(1, RELEASES_TO_WARN + 1):
+        for number in range(1, RELEASES + 1):
             self.quiet("Release", leases=[self.lease()], mode="RELEASE_MODE_RETURN")
             self.quiet("Release", leases=[self.lease()], request_id=f"slot/{number}",
                        request_id_in_slot=True)
+            self.assertEqual(self.jobs_by_state(), {"ready": 1})
 
 
 class RequestIdTest(CallerCase):
-    def test_other_jobs_get_the_first_response_and_a_warning(self) -> None:
+    def test_other_jobs_fail_and_the_error_names_the_first(self) -> None:
         call: dict[str, Any] = {"queue": "q", "request_id": "web-7"}
         first = self.quiet("Enqueue", jobs=[job_with("welcome")], **call)
         self.quiet("Delete", leases=[self.lease()])
         self.node.restart().wait_ready()
-        self.assertTrue(self.quiet("Enqueue", jobs=[job_with("welcome", delay="1s")],
-                                   **call)["replayed"])
+        retry = job_with("welcome", delay="1s", attributes={"traceparent": "00-ab-cd-01"})
+        self.assertTrue(self.quiet("Enqueue", jobs=[retry], **call)["replayed"])
         for job in (job_with("invoice"), job_with("welcome", attributes={"task": "bill"})):
-            _, second = self.post("Enqueue?warnings=error", jobs=[job], **call)
-            self.assertEqual(second["results"], first["results"])
-            self.assertEqual([(each["code"], each["queue"]) for each in second["warnings"]],
-                             [("request_id_reused", "q")])
-        self.assert_logged("request_id_reused")
+            self.assertIn(f"enqueued job {first['results'][0]['job_id']},",
+                          self.failed(400, "INVALID_FIELD", "Enqueue", jobs=[job], **call))
+        self.assertEqual(self.jobs_by_state(), {})
 
     def test_ids_in_slots_are_not_compared(self) -> None:
         for body in ("welcome", "invoice"):
             self.quiet("Enqueue", queue="q", jobs=[job_with(body)], request_id="slot/1",
                        request_id_in_slot=True)
 
-    def test_settlement_of_another_job_warns(self) -> None:
+    def test_settlement_or_cancel_of_another_job_fails(self) -> None:
         self.enqueue()
-        other = self.enqueue()
+        self.enqueue()
         first, second = self.lease(), self.lease()
         for _ in range(2):
             self.quiet("Delete", leases=[first], request_id="web-7")
-        message = self.warned("request_id_reused", "Delete", leases=[second], request_id="web-7")
-        self.assertIn(f"Job {other} was not settled.", message)
+        self.assertIn("request_id", self.failed(400, "INVALID_FIELD", "Delete", leases=[second],
+                                                request_id="web-7"))
+        one, other = self.enqueue(delay=LONG), self.enqueue(delay=LONG)
+        for method in "KickJobs", "DeleteJobs":
+            self.quiet(method, job_ids=[one], request_id="web-7")
+            self.failed(400, "INVALID_FIELD", method, job_ids=[other], request_id="web-7")
+        self.assertEqual(self.jobs_by_state(), {"reserved": 1, "delayed": 1})
 
     def test_retried_run_of_a_schedule_is_quiet(self) -> None:
         self.quiet("Schedules/PutSchedule", queue="q", name="s", timing={"cron": "@yearly"})

@@ -1,13 +1,10 @@
-"""Warnings together with a stopped shard, streams that end early, limits and clock steps."""
+"""Warnings together with a stopped shard, limits and clock steps."""
 
 import functools
-import json
-import signal
 from typing import Any
 
 import grpc
 
-from tests.api.contract.streams import Stream
 from tests.api.contract.stubs import v1
 from tests.api.features.feature_node import FeatureNode
 from tests.api.warnings.warning_case import ORDERED, WarningCase
@@ -20,6 +17,7 @@ from tests.harness.wait import PATIENCE_S, wait_until
 SERVING, STOPPED = "mail-1-2", "mail"  # queues in shard 0 and shard 1
 DOOMED = {"delay": "2h", "ttl": "1h"}
 REJECT = "holdfast-reject-warnings"
+ACCEPT = "holdfast-accept"
 JOBS_MAX = 1000
 REQUEST_BYTES_MAX = 16 << 20
 
@@ -55,42 +53,16 @@ class StoppedShardTest(CrossingCase):
         for node in self.nodes[3:]:
             node.kill()
 
-    def work(self, node: FeatureNode, max_attempts: int = 1, token: str = "") -> Stream:
-        """Opens a strict worker. Both queues allow one attempt."""
-        metadata = [(REJECT, "worker_retries_ignored")]
-        metadata += [("authorization", f"Bearer {token}")] if token else []
-        request = v1.WorkRequest(subscribe={
-            "queues": [STOPPED, SERVING], "credits": 1, "lease": {"seconds": 3600},
-            "max_attempts": {STOPPED: max_attempts, SERVING: max_attempts}})
-        method = functools.partial(self.stub(node).Work, metadata=metadata)
-        return self.enterContext(Stream(method, request))
-
-    def begin_check(self, token: str = "") -> Stream:
-        """Returns a worker of node 1 whose check waits for the stopped shard.
-
-        The wait lasts about 2 s. A stalled test can miss it, so assertions must also hold then.
-        """
+    def test_follow_up_for_a_stopped_shard_keeps_its_group_and_stalls_nothing(self) -> None:
+        self.set_queue(STOPPED, **ORDERED)
+        self.enqueue(SERVING, group="anna")
+        (job,) = self.node.reserve(SERVING)
         self.stop_shard()
-        stream = self.work(self.node, token=token)
-        self.node.wait_until(self.active_workers)
-        return stream
-
-    def active_workers(self) -> list[Any]:
-        workers = self.quiet("Manage/ListWorkers").get("workers", [])
-        return [each for each in workers if each["state"] == "WORKER_STATE_ACTIVE"]
-
-    def add_job(self, node: FeatureNode) -> int:
-        return int(node.text(f"enqueue {SERVING} x"))
-
-    def assert_first_hand_out(self, node: FeatureNode, job_id: int, token: str = "") -> None:
-        (job,) = self.work(node, token=token).until_parts("jobs", 1)
-        self.assertEqual((job.id, job.attempts), (job_id, 1))
-
-    def test_strict_worker_gets_the_jobs_of_its_other_queue(self) -> None:
-        self.stop_shard()
-        for node in (self.node, self.nodes[2]):
-            self.assert_first_hand_out(node, self.add_job(node))
-        self.assertIn("[worker_retries_ignored]", str(self.work(self.node, max_attempts=2).end()))
+        self.node.call("Complete", lease=job["lease"], follow_ups=[{"queue": STOPPED, "job": {}}])
+        for node in self.nodes[3:]:
+            node.restart()
+        (arrived,) = wait_until(lambda: self.post("Reserve", queues=[STOPPED])[1].get("jobs"))
+        self.assertEqual(arrived["group"], "anna")
 
     def test_empty_kick_succeeds_without_its_dead_letter_queue(self) -> None:
         self.set_queue(SERVING, dead_letter_queue=STOPPED)
@@ -103,39 +75,6 @@ class StoppedShardTest(CrossingCase):
             response = node.call("Kick?warnings=error", queue=SERVING, max_jobs=1)
             self.assertEqual(int(response["kicked_jobs"]), 0)
 
-    def test_graceful_stop_ends_a_check(self) -> None:
-        stream = self.begin_check()
-        self.node.signal(signal.SIGTERM)
-        self.assertIsNotNone(stream.end())
-        self.assertEqual(stream.call.code(), grpc.StatusCode.UNAVAILABLE)
-        # A broken connection has the same code, but another message.
-        self.assertIn("about to stop", stream.call.details())
-        self.channel.close()
-        self.assertEqual(self.node.wait(), 0, self.node.log_tail())
-
-    def test_disconnect_during_a_check_leaves_no_worker(self) -> None:
-        self.begin_check()
-        self.channel.close()
-        self.node.wait_until(lambda: not self.active_workers())
-        self.assert_first_hand_out(self.node, self.add_job(self.node))
-
-    def test_worker_that_is_revoked_during_its_check_gets_no_job(self) -> None:
-        create = f"token create --data-dir {self.node.data}"
-        admin = self.node.text(f"{create} admin").strip()
-        token = self.node.text(f"{create} worker --allow work:*,inspect:*").strip()
-        self.node.client_env["HOLDFAST_TOKEN"] = admin
-        self.headers["Authorization"] = f"Bearer {admin}"
-        stream = self.begin_check(token)
-        self.quiet("Tokens/RevokeToken", name="worker")
-        revoked = self.headers | {"Authorization": f"Bearer {token}"}
-        wait_until(lambda: self.node.request("POST", "/v1/Tokens/GetIdentity", "{}",
-                                             revoked)[0] == 401)
-        job_id = self.add_job(self.node)
-        stream.end()
-        self.assertEqual((stream.call.code(), stream.parts("jobs")),
-                         (grpc.StatusCode.UNAUTHENTICATED, []))
-        self.assert_first_hand_out(self.node, job_id, admin)
-
 
 class LimitsTest(CrossingCase):
     def test_largest_enqueue_gets_each_code_once_or_a_short_rejection(self) -> None:
@@ -147,54 +86,46 @@ class LimitsTest(CrossingCase):
         request.jobs[0].body += bytes(REQUEST_BYTES_MAX - request.ByteSize())
         self.assertEqual(request.ByteSize(), REQUEST_BYTES_MAX)
         codes = ["delay_beyond_ttl", "job_without_group"]
-        for code in codes:
+        for code, other in codes, codes[::-1]:
             # A default channel replaces a status of more than 8 KiB with another error.
             with self.assertRaises(grpc.RpcError) as caught:
-                stub.Enqueue(request, timeout=PATIENCE_S, metadata=[(REJECT, code)])
+                stub.Enqueue(request, timeout=PATIENCE_S,
+                             metadata=[(REJECT, code), (ACCEPT, other)])
             self.assertEqual(caught.exception.code(), grpc.StatusCode.FAILED_PRECONDITION)
             self.assertIn(f"[{code}]", caught.exception.details())
             self.assertLess(len(caught.exception.details()), 600)
         self.assertEqual(self.count(queue, "total_enqueued"), 0)
-        warnings = stub.Enqueue(request, timeout=PATIENCE_S).warnings
-        self.assertCountEqual([each.code for each in warnings], codes)
+        warnings = stub.Enqueue(request, timeout=PATIENCE_S, metadata=[(ACCEPT, codes[0])]).warnings
+        self.assertEqual([each.code for each in warnings], codes[1:])
         self.assertLess(max(each.ByteSize() for each in warnings), 600)
         self.assertEqual(self.count(queue, "delayed"), JOBS_MAX)
 
-    def test_full_queue_keeps_both_its_limit_and_the_warning(self) -> None:
+    def test_accepted_guard_keeps_the_limit_of_a_full_queue(self) -> None:
         self.start()
         self.set_queue(max_jobs=1)
-        status, error = self.post("Enqueue?warnings=error&silence_warnings=job_refused",
-                                  queue="q", jobs=[DOOMED] * 2)
-        self.assertEqual((status, self.count("q", "total_enqueued")), (409, 0))
-        self.assertIn("[delay_beyond_ttl]", error["message"])
-        response = self.node.call("Enqueue", queue="q", jobs=[DOOMED] * 2)
-        self.assertCountEqual([each["code"] for each in response["warnings"]],
-                              ["delay_beyond_ttl", "job_refused"])
-        self.assertIn("QUEUE_FULL", json.dumps(response["results"][1]))
-        self.assertEqual(self.post("Enqueue?warnings=error", queue="q", jobs=[DOOMED])[0], 409)
+        self.enqueue()
+        self.failed(409, "WARNING_REJECTED", "Enqueue", queue="q", jobs=[DOOMED])
+        self.failed(507, "QUEUE_FULL_JOBS", "Enqueue?accept=delay_beyond_ttl", queue="q",
+                    jobs=[DOOMED])
         self.assertEqual(self.count("q", "total_enqueued"), 1)
 
-    def test_full_disk_is_reported_first_and_a_deletion_still_warns(self) -> None:
+    def test_full_disk_is_reported_before_a_guard(self) -> None:
         self.start()
-        self.quiet("Push/PutSubscriber", queue="q", subscriber={"queue": "billing"})
         self.node.settings["min_free_bytes"] = "1000TiB"
         self.node.restart().wait_ready()
         self.node.wait_until(lambda: self.post("Enqueue", queue="probe", jobs=[{}])[0] == 507)
         for method in ("Enqueue", "Enqueue?warnings=error"):
             self.assertIn("DISK_FULL", str(self.post(method, queue="probe", jobs=[DOOMED])))
-        self.rejected_then_warned("queue_delete_removes_more",
-                                  lambda: self.post("GetQueue", name="q")[0],
-                                  "DeleteQueue", name="q")
 
-    def test_clock_steps_neither_hide_nor_cause_a_warning(self) -> None:
+    def test_clock_steps_neither_hide_nor_cause_a_guard(self) -> None:
         clock = SteppedClock(self.enterContext(temporary_folder()))
         self.start(env=clock.env)
         self.set_queue(ttl="1h")
         for offset_s in (86_400, -86_400):
             clock.set(offset_s)
             self.enqueue(delay="59m")
-            self.rejected_then_warned("delay_beyond_ttl", lambda: self.count("q", "total_enqueued"),
-                                      "Enqueue", queue="q", jobs=[{"delay": "61m"}])
+            self.guarded("delay_beyond_ttl", lambda: self.count("q", "total_enqueued"),
+                         "Enqueue", queue="q", jobs=[{"delay": "61m"}])
 
 
 if __name__ == "__main__":

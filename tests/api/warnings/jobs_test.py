@@ -1,63 +1,126 @@
-"""Warnings about jobs over HTTP and beanstalkd, and what an operator sees of them."""
+"""Enqueues over HTTP: guards, full queues and Idempotency-Key. Also what an operator sees."""
 
-import json
+import functools
 import unittest
+from typing import Any
 
-from tests.api.http.http_node import JSON, Node
+from tests.api.warnings.warning_case import ORDERED, WarningCase
 
 DOOMED = {"delay": "2h", "ttl": "1h"}
 
 
-class JobsTest(unittest.TestCase):
-    def enqueue(self, node, query, *jobs, headers=None):
-        """Returns the status, and the codes that were returned or rejected."""
-        body = json.dumps({"queue": "q", "jobs": jobs}).encode()
-        status, text = node.request("POST", f"/v1/Holdfast/Enqueue?{query}", body,
-                                    JSON | (headers or {}))
-        answer = json.loads(text)
-        if status == 409:
-            return status, [answer["details"][0]["metadata"]["warning"]]
-        return status, [warning["code"] for warning in answer.get("warnings", [])]
+class JobsTest(WarningCase):
+    def test_query_and_header_reject_and_silence_a_warning(self) -> None:
+        self.start()
+        self.set_queue(**ORDERED)
+        code = "job_without_group"
+        call: dict[str, Any] = {"queue": "q", "jobs": [{}]}
+        for query in "", "warnings=warn":
+            self.warned(code, f"Enqueue?{query}", **call)
+        self.failed(409, "WARNING_REJECTED", "Enqueue?warnings=ERROR&body_format=text", **call)
+        status, response = self.post(f"Enqueue?warnings=error&silence_warnings=x%2C+{code}", **call)
+        self.assertEqual((status, response.get("warnings", [])), (200, []))
+        self.assertEqual(self.post("Enqueue?warnings=strict", **call)[0], 400)
+        self.headers["Holdfast-Reject-Warnings"] = code
+        self.failed(409, "WARNING_REJECTED", "Enqueue", **call)
+        self.assertEqual(self.jobs_by_state(), {"ready": 3})
 
-    def test_query_and_header_reject_and_silence(self):
-        node, code = Node(self).wait_ready(), "delay_beyond_ttl"
-        self.assertNotIn("warnings", node.call("Enqueue", queue="q", jobs=[{}]))
-        for query, expected in {
-            "": (200, [code]),
-            "warnings=warn": (200, [code]),
-            "warnings=ERROR&body_format=text": (409, [code]),
-            f"warnings=error&silence_warnings=other%2C+{code}": (200, []),
-            "warnings=strict": (400, []),
-        }.items():
-            self.assertEqual(self.enqueue(node, query, DOOMED), expected, query)
-        headers = {"Holdfast-Reject-Warnings": code}
-        self.assertEqual(self.enqueue(node, "", DOOMED, headers=headers), (409, [code]))
-        self.assertEqual(node.call("GetQueue", name="q")["counts"]["delayed"], "3")
+    def test_query_header_and_silence_accept_a_guard(self) -> None:
+        self.start()
+        code = "delay_beyond_ttl"
+        call: dict[str, Any] = {"queue": "q", "jobs": [{}, DOOMED]}
+        self.guarded(code, self.jobs_by_state, "Enqueue", **call)
+        self.failed(409, "WARNING_REJECTED", "Enqueue?accept=other", **call)
+        self.failed(409, "WARNING_REJECTED", "EnqueuePending", **call)
+        self.node.await_metric(f'holdfast_warnings_total{{code="{code}"}}', 3)
+        self.assertEqual(self.post(f"Enqueue?silence_warnings={code}", **call)[0], 200)
+        self.headers["Holdfast-Accept"] = f"other, {code}"
+        self.quiet("Enqueue", **call)
+        self.assertEqual(self.jobs_by_state(), {"ready": 3, "delayed": 3})
 
-    def test_full_queue_warns_or_refuses_the_whole_call(self):
-        node = Node(self).wait_ready()
-        node.call("UpdateQueue", queue={"name": "q", "max_jobs": 1})
-        self.assertEqual(self.enqueue(node, "warnings=error", {}, {}), (409, ["job_refused"]))
+    def test_fifo_queue_requires_a_group(self) -> None:
+        self.start()
+        self.set_queue("q.fifo", **ORDERED)
+        self.guarded("job_without_group", lambda: self.jobs_by_state("q.fifo"), "Enqueue",
+                     queue="q.fifo", jobs=[{}])
+
+    def test_message_starts_no_job_that_could_never_run(self) -> None:
+        self.start()
+        self.set_queue("q.fifo", **ORDERED)
+        for queue, code, job in (("q", "delay_beyond_ttl", DOOMED),
+                                 ("q.fifo", "job_without_group", {})):
+            send: dict[str, Any] = {"key": {"queue": queue, "dedup_key": "k"}, "name": "m",
+                                    "or_enqueue": job}
+            self.guarded(code, functools.partial(self.jobs_by_state, queue), "SendMessage", **send)
+            self.assertFalse(self.quiet("SendMessage", **send).get("enqueued"))
+
+    def test_series_is_not_guarded_and_its_job_arrives_buried(self) -> None:
+        self.start()
+        self.node.call("Enqueue", queue="q", jobs=[DOOMED], request_id="relay", request_sequence=1,
+                       request_id_lifetime="1h")
+        self.assertEqual(self.jobs_by_state(), {"buried": 1})
+
+    def test_full_queue_fails_the_whole_call_and_its_retry_succeeds(self) -> None:
+        self.start()
+        self.set_queue(max_jobs=2)
+        first = self.enqueue(dedup_key="k")
+        call: dict[str, Any] = {"queue": "q", "jobs": [{}, {}], "request_id": "a"}
+        for method in "Enqueue", "EnqueuePending":
+            self.failed(507, "QUEUE_FULL_JOBS", method, **call)
+        self.assertIn("never fit", self.failed(400, "INVALID_FIELD", "Enqueue", queue="q",
+                                               jobs=[{}] * 3))
+        self.assertEqual(self.jobs_by_state(), {"ready": 1})
+        self.quiet("DeleteJobs", job_ids=[first])
+        self.quiet("Enqueue", **call)
+        self.assertEqual(self.jobs_by_state(), {"ready": 2})
+
+    def test_full_group_is_named(self) -> None:
+        self.start()
+        self.set_queue(group_max_jobs=1)
+        self.enqueue(group="ben")
+        self.assertIn("'ben' is full: its limit is 1 job", self.failed(
+            507, "QUEUE_FULL_JOBS", "Enqueue", queue="q",
+            jobs=[{"group": "anna"}, {"group": "ben"}]))
+        self.assertEqual(self.jobs_by_state(), {"ready": 1})
+
+    def test_results_per_job_fail_the_call_only_if_all_fail(self) -> None:
+        self.start()
+        self.set_queue(max_jobs=1)
+        call: dict[str, Any] = {"queue": "q", "jobs": [{}, {}], "per_job_results": True}
+        added, refused = self.quiet("Enqueue", **call)["results"]
+        self.assertIn("QUEUE_FULL_JOBS", str(refused["error"]))
+        self.failed(507, "QUEUE_FULL_JOBS", "Enqueue", **call)
+        self.quiet("DeleteJobs", job_ids=[999, added["job_id"]])
+        self.failed(404, "JOB_NOT_FOUND", "DeleteJobs", job_ids=[999, added["job_id"]])
+
+    def test_idempotency_key_is_the_request_id(self) -> None:
+        self.start()
+        self.headers["Idempotency-Key"] = "a"
+        first = self.quiet("Enqueue", queue="q", jobs=[{}])
+        self.assertEqual(first["request_id_lifetime"], "300s")
+        for fields in {}, {"request_id": "a"}, {"request_id": ""}:
+            again = self.quiet("Enqueue", queue="q", jobs=[{}], **fields)
+            self.assertEqual((again["results"], again["replayed"]), (first["results"], True))
+        self.assertIn("Idempotency-Key", self.failed(400, "INVALID_FIELD", "Enqueue", queue="q",
+                                                     jobs=[{}], request_id="b"))
+        self.assertIn(f"job {first['results'][0]['job_id']},", self.failed(
+            400, "INVALID_FIELD", "Enqueue", queue="q", jobs=[{"body": "eA=="}]))
+        self.assertEqual(self.jobs_by_state(), {"ready": 1})
         for _ in range(2):
-            self.assertEqual(self.enqueue(node, "warnings=error", {"dedup_key": "k"}), (200, []))
-        self.assertEqual(self.enqueue(node, "", {}), (200, ["job_refused"]))
-        node.await_metric('holdfast_warnings_total{code="job_refused"}', 2)
+            self.assertEqual(int(self.quiet("PurgeQueue", queue="q")["deleted_jobs"]), 1)
 
-    def test_idempotency_key_is_no_request_id(self):
-        node, code = Node(self).wait_ready(), "idempotency_key_ignored"
-        headers = {"Idempotency-Key": "a"}
-        self.assertEqual(self.enqueue(node, "warnings=error", {}, headers=headers), (409, [code]))
-        self.assertEqual(self.enqueue(node, "", {}, headers=headers), (200, [code]))
-        self.assertEqual(node.call("GetQueue", name="q")["counts"]["ready"], "1")
-        self.assertEqual(self.enqueue(node, f"silence_warnings={code}", {}, headers=headers),
-                         (200, []))
-        status, _ = node.request("POST", "/v1/Holdfast/Enqueue?warnings=error",
-                                 json.dumps({"queue": "q", "jobs": [{}], "request_id": "a"}),
-                                 JSON | headers)
-        self.assertEqual(status, 200)
+    def test_idempotency_key_lasts_for_the_dedup_window(self) -> None:
+        self.start()
+        self.set_queue(dedup_window="24h")
+        self.headers["Idempotency-Key"] = "a"
+        first = self.quiet("Enqueue", queue="q", jobs=[{}])
+        self.assertEqual(first["request_id_lifetime"], "86400s")
+        self.node.restart().wait_ready()
+        self.assertTrue(self.quiet("Enqueue", queue="q", jobs=[{}])["replayed"])
 
-    def test_operator_sees_the_warnings_of_another_protocol(self):
-        node = Node(self, listen_beanstalk="127.0.0.1:0", log_format="json").wait_ready()
+    def test_operator_sees_the_warnings_of_another_protocol(self) -> None:
+        self.start(listen_beanstalk="127.0.0.1:0", log_format="json")
+        node = self.node
         node.call("UpdateQueue", queue={"name": "default", "ttl": "1h"})
         puts = b"".join(b"put 0 %d 60 1\r\nx\r\n" % delay for delay in (60, 7200, 7200))
         with node.send(puts, "beanstalk").makefile("rb") as replies:

@@ -1,6 +1,7 @@
-"""Kicks of a buried job whose dedup key another job has taken."""
+"""Kicks leave delayed jobs alone, and buried jobs whose dedup key another job has taken."""
 
 import unittest
+from typing import Any
 
 from tests.api.warnings.warning_case import WarningCase
 
@@ -17,24 +18,53 @@ class KicksTest(WarningCase):
     def add(self, key: str) -> str:
         return self.enqueue(dedup_key=key, dedup_scope="DEDUP_SCOPE_DONE")
 
-    def test_kick_by_id_names_both_jobs_and_both_run(self) -> None:
+    def test_second_kick_leaves_delayed_jobs(self) -> None:
+        self.enqueue(delay="1h")
+        for expected in 2, 0:
+            response = self.quiet("Kick", queue="q", max_jobs=9)
+            self.assertEqual(int(response["kicked_jobs"]), expected)
+        self.assertEqual(self.jobs_by_state(), {"ready": 2, "delayed": 1})
+        self.quiet("Kick", queue="q", max_jobs=9, **{"from": "KICK_FROM_BURIED_ELSE_DELAYED"})
+        self.assertEqual(self.jobs_by_state(), {"ready": 3})
+
+    def test_kick_by_id_leaves_a_double_buried_and_names_its_rival(self) -> None:
         new = self.add("k")
-        message = self.warned(CODE, "KickJobs", job_ids=[self.old, self.other])
-        self.assertIn(f"Job {new} has the key of job {self.old}.", message)
-        self.assertEqual(len(self.node.reserve("q", jobs=9)), 3)
-
-    def test_kick_of_a_queue_warns_only_of_the_jobs_that_it_takes(self) -> None:
-        self.add("k")
         for _ in range(2):
-            self.quiet("Kick", queue="q", max_jobs=1, request_id="first")
-        self.warned(CODE, "Kick", queue="q", max_jobs=1)
+            double, kicked = self.quiet("KickJobs", job_ids=[self.old, self.other],
+                                        request_id="a")["results"]
+            self.assertIn(f"Job {new} has the same key.", double["error"]["message"])
+            self.assertNotIn("error", kicked)
+        self.node.await_metric(f'holdfast_warnings_total{{code="{CODE}"}}', 1)
+        self.guarded(CODE, self.jobs_by_state, "KickJobs", job_ids=[self.old])
+        self.assertEqual(self.jobs_by_state(), {"ready": 3})
 
-    def test_retry_task_warns_of_a_running_job(self) -> None:
+    def test_kick_of_a_queue_skips_doubles_and_fails_if_only_they_are_left(self) -> None:
+        self.add("k")
+        response = self.node.call("Kick", queue="q", max_jobs=9)
+        self.assertEqual((int(response["kicked_jobs"]), response["skipped_doubles"]), (1, 1))
+        self.assertEqual([each["code"] for each in response["warnings"]], [CODE])
+        self.assertIn("1 job stays buried.",
+                      self.guarded(CODE, self.jobs_by_state, "Kick", queue="q", max_jobs=9))
+
+    def retry_all(self, query: str) -> Any:
+        spec = {"action": "TASK_ACTION_RETRY", "queue": "q", "state": "JOB_STATE_BURIED",
+                "kicks_doubles": True}  # ignored in requests
+        task = self.post(f"Manage/StartTask?{query}", spec=spec)[1]["id"]
+        self.node.wait_until(
+            lambda: self.quiet("Manage/GetTask", id=task)["state"] == "TASK_STATE_DONE")
+        return self.quiet("Manage/GetTask", id=task)
+
+    def test_retry_task_skips_the_double_of_a_running_job(self) -> None:
         self.add("k")
         self.node.reserve("q")
-        self.assertIn(CODE, self.node.cli("jobs", "retry", "q", "--yes").stderr)
+        task = self.retry_all("")
+        self.assertEqual((int(task["changed_jobs"]), int(task["skipped_jobs"])), (1, 1))
+        self.assertIn(CODE, task["warning"])
+        self.assertEqual(self.jobs_by_state(), {"ready": 1, "reserved": 1, "buried": 1})
+        self.retry_all(f"accept={CODE}")
+        self.assertEqual(self.jobs_by_state(), {"ready": 2, "reserved": 1})
 
-    def test_free_key_gives_no_warning(self) -> None:
+    def test_free_key_is_no_obstacle(self) -> None:
         self.add("third")
         self.quiet("KickJobs", job_ids=[self.old])
         self.quiet("Kick", queue="q", max_jobs=9)

@@ -1,52 +1,42 @@
-"""Enqueues that are dropped because a bulk removal has left their dedup keys taken."""
+"""A job that is removed before its start frees its dedup key. After its start, a guard applies."""
 
 import unittest
+from collections.abc import Callable
 
 from tests.api.warnings.warning_case import WarningCase
 
-CODE = "duplicate_of_removed_job"
+CODE = "duplicate_of_cancelled_job"
 
 
 class RemovalsTest(WarningCase):
     def setUp(self) -> None:
         self.start()
 
-    def assert_warns(self, key: str) -> None:
-        self.warned(CODE, "Enqueue", queue="q", jobs=[{"dedup_key": key}])
+    def check_removal(self, remove: Callable[[], object]) -> None:
+        jobs = [{"dedup_key": key} for key in ("done", "started", "waiting")]
+        results = self.quiet("Enqueue", queue="q", jobs=jobs, batch={"name": "b"})["results"]
+        done, started, waiting = (result["job_id"] for result in results)
+        for method in "Delete", "Release":
+            self.quiet(method, leases=[self.node.reserve("q")[0]["lease"]])
+        remove()
+        self.node.wait_until(lambda: not self.jobs_by_state())
+        self.assertEqual(self.enqueue(dedup_key="done"), done)
+        self.assertNotEqual(self.enqueue(dedup_key="waiting"), waiting)
+        self.assertIn(CODE, self.failed(409, "WARNING_REJECTED", "Enqueue", queue="q", jobs=jobs))
+        self.assertIn(f"Job {started} had this key.", self.failed(
+            409, "WARNING_REJECTED", "Enqueue", queue="q", jobs=jobs[1:2], per_job_results=True))
+        self.assertEqual(self.jobs_by_state(), {"ready": 1})
+        self.enqueue(dedup_key="started", on_repeat="ON_REPEAT_REPLACE")
+        self.assertEqual(self.jobs_by_state(), {"ready": 2})
 
-    def finish_job(self, key: str) -> None:
-        """Requires that no other job is ready."""
-        job_id = self.enqueue(dedup_key=key)
-        (job,) = self.node.reserve("q")
-        self.quiet("Delete", leases=[job["lease"]])
-        self.assertEqual(self.enqueue(dedup_key=key), job_id)
+    def test_bulk_delete(self) -> None:
+        self.check_removal(lambda: self.node.text("jobs delete --queue q --state ready --yes"))
 
-    def test_bulk_delete_warns_only_of_the_jobs_that_it_deleted(self) -> None:
-        self.finish_job("done")
-        for key in ("a", "a", "b"):
-            self.enqueue(dedup_key=key)
-        self.enqueue(dedup_key="spared", delay="1h")
-        self.node.text("jobs delete --queue q --state ready --yes")
-        for key in ("done", "spared", "new", "new"):
-            self.enqueue(dedup_key=key)
-        self.assert_warns("a")
-        self.assert_warns("b")
+    def test_purge(self) -> None:
+        self.check_removal(lambda: self.quiet("PurgeQueue", queue="q"))
 
-    def test_bulk_retry_removes_nothing(self) -> None:
-        self.enqueue(dedup_key="k", delay="1h")
-        self.node.text("jobs retry --queue q --state delayed --yes")
-        self.enqueue(dedup_key="k")
-
-    def test_job_of_a_cancelled_batch_keeps_its_key(self) -> None:
-        self.quiet("Enqueue", queue="q", jobs=[{"dedup_key": "old"}], batch={"name": "b"})
-        self.enqueue(dedup_key="old")
-        self.quiet("CancelBatch", queue="q", name="b")
-        # The batch's jobs are deleted in the background.
-        self.node.wait_until(
-            lambda: not int(self.quiet("GetQueue", name="q")["counts"].get("ready", 0)))
-        self.assert_warns("old")
-        self.finish_job("new")
-        self.assert_warns("old")
+    def test_cancelled_batch(self) -> None:
+        self.check_removal(lambda: self.quiet("CancelBatch", queue="q", name="b"))
 
 
 if __name__ == "__main__":

@@ -54,6 +54,29 @@ class WarningCase(unittest.TestCase):
         self.assertNotEqual(state(), before)
         return message
 
+    def failed(self, status: int, reason: str, method: str, /, **fields: Any) -> str:
+        """Returns the message of the call's error."""
+        actual, error = self.post(method, **fields)
+        self.assertEqual(actual, status, error)
+        self.assertEqual(error["details"][0]["reason"], reason, error)
+        return str(error["message"])
+
+    def guarded(self, code: str, state: Callable[[], object], method: str, /, **fields: Any) -> str:
+        """The call changes `state` only if it accepts the code. Returns the guard's message."""
+        before = state()
+        message = self.failed(409, "WARNING_REJECTED", method, **fields)
+        self.assertIn(f"--accept {code}", message)
+        self.assertEqual(state(), before)
+        status, response = self.post(f"{method}?accept={code}", **fields)
+        self.assertEqual((status, response.get("warnings", [])), (200, []), response)
+        self.assertNotEqual(state(), before)
+        return message
+
+    def jobs_by_state(self, queue: str = "q") -> dict[str, int]:
+        counts = self.post("GetQueue", name=queue)[1].get("counts", {})
+        return {state: int(counts[state]) for state in ("ready", "delayed", "reserved", "buried")
+                if int(counts.get(state, 0))}
+
     def set_queue(self, name: str = "q", **options: Any) -> Any:
         return self.quiet("UpdateQueue", queue={"name": name, **options})
 
