@@ -123,7 +123,20 @@ absl::Status LookForRivals(const Identity& former, const MembersView& members,
   }
 }
 
+bool IsAtOldAddress(const ServeConfig& config, const Identity& identity) {
+  const InitialMember* const self = identity.cluster.Find(identity.node);
+  return self != nullptr &&
+         self->address ==
+             (config.advertise.empty() ? ListenAddress(config, identity) : config.advertise);
+}
+
 }  // namespace
+
+bool IsDrillOfStandby(const ServeConfig& config, const Identity& identity) {
+  return !identity.former_cluster_id.empty() &&
+         identity.fenced_cluster_id != identity.former_cluster_id &&
+         !IsAtOldAddress(config, identity) && IsForLoopback(ListenAddress(config, identity));
+}
 
 absl::Status RequestStartCheck(const DataDir& data, const MembersView& members) {
   RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data.path(), "/", kRivalFile)));
@@ -157,9 +170,7 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
   }
 
   const std::string listen = ListenAddress(config, identity);
-  const InitialMember* const self = identity.cluster.Find(identity.node);
-  const bool is_at_old_address =
-      self != nullptr && (config.advertise.empty() ? listen : config.advertise) == self->address;
+  const bool is_at_old_address = IsAtOldAddress(config, identity);
   const bool is_fencing = identity.fenced_cluster_id == former_id;
   // A drill.
   if (!is_fencing && !is_at_old_address && IsForLoopback(listen)) return absl::OkStatus();

@@ -23,6 +23,7 @@
 #include "server/config/address.h"
 #include "server/config/push_allow.h"
 #include "server/config/push_proxy.h"
+#include "server/daemon/recovered_start.h"
 #include "server/net/http_client/push_trust.h"
 #include "server/net/http_client/push_url.h"
 #include "server/net/tls/pem.h"
@@ -101,6 +102,12 @@ std::string OwnPushBaseUrl(const std::string& grpc_address, const HttpServer* ht
   return (mode == TlsMode::kRequire || mode == TlsMode::kPrefer ? "https://" : "http://") + address;
 }
 
+bool HoldsBackPushes(const ServeConfig& config, const ServedMember& member) {
+  return config.push_allow.empty() && !member.has_others() &&
+         (member.data.security->stance().is_drill ||
+          IsDrillOfStandby(config, member.data.dir->identity()));
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<PushProxy>> ProxyOf(const ServeConfig& config) {
@@ -128,6 +135,11 @@ absl::Status CheckPushFiles(const ServeConfig& config) {
   return ReadPushRoots(config).status();
 }
 
+absl::StatusOr<PushAllowList> PushAllowListOf(const ServeConfig& config,
+                                              const ServedMember& member) {
+  return PushAllowList::Parse(HoldsBackPushes(config, member) ? "none" : config.push_allow);
+}
+
 absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
   HttpPushSender::Options options = {
       .cluster_id = services->data.dir->identity().cluster.cluster_id,
@@ -137,7 +149,11 @@ absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
           std::clamp(services->process.descriptors.connections_max / 2, 1u,
                      static_cast<uint32_t>(services->process.memory.push_connections)),
       .make_names = [] { return std::make_unique<DnsResolver>(); }};
-  ASSIGN_OR_RETURN(options.allowed, PushAllowList::Parse(config.push_allow));
+  ASSIGN_OR_RETURN(options.allowed, PushAllowListOf(config, services->member));
+  if (HoldsBackPushes(config, services->member)) {
+    spdlog::warn(
+        "this start is a drill, so it sends no pushes. To send them, add --push-allow public");
+  }
   ASSIGN_OR_RETURN(options.more_roots, ReadPushRoots(config));
   ASSIGN_OR_RETURN(options.proxy, ProxyOf(config));
   WarnOfVisibleProxyPassword(config);

@@ -25,11 +25,42 @@
 namespace holdfast {
 namespace {
 
+// `host`: NAME or NAME:PORT. Containers reach their own machine by the last two names.
+bool IsHostForLocalClients(const std::string& host) {
+  const std::string address = absl::AsciiStrToLower(host) + ":";
+  const std::string name = address.substr(0, address.find(':'));
+  return IsForLoopback(address) || name.ends_with(".localhost") || name == "host.docker.internal" ||
+         name == "host.containers.internal";
+}
+
+// Empty: no setting suggests a proxy.
+std::string FlagThatSuggestsProxy(const ServeConfig& config, const ListeningPorts& ports) {
+  if (!ports.contains(kHttpTls) && !ports.contains(kSqsTls)) return "";
+  if (!std::ranges::all_of(config.http_hosts, IsHostForLocalClients)) return "--http-hosts";
+  const std::string& url = config.sqs_public_url;
+  if (!ports.contains(kSqsTls) || url.empty()) return "";
+  return IsHostForLocalClients(url.substr(url.rfind('/') + 1)) ? "" : "--sqs-public-url";
+}
+
+// The ports that other machines can reach, directly or through a proxy. Errors: those of
+// PublicPorts.
+absl::StatusOr<std::map<TlsListener, std::string>> ExposedPorts(const ServeConfig& config,
+                                                                const PortAddresses& addresses) {
+  ASSIGN_OR_RETURN(auto ports, PublicPorts(addresses));
+  for (const auto& [listener, address] :
+       {std::pair(kHttpTls, addresses.http), std::pair(kSqsTls, addresses.sqs)}) {
+    const std::string flag = FlagThatSuggestsProxy(config, {{listener, address}});
+    if (address.empty() || flag.empty()) continue;
+    ports.emplace(listener, absl::StrCat(address, " behind the proxy that ", flag, " suggests"));
+  }
+  return ports;
+}
+
 // For the checks before a start. A name that cannot be resolved yet is left to AdoptSafeguards.
-std::map<TlsListener, std::string> ExpectedPublicPorts(const ServeConfig& config,
-                                                       const Identity& identity) {
+std::map<TlsListener, std::string> ExpectedExposedPorts(const ServeConfig& config,
+                                                        const Identity& identity) {
   if (config.auth_is_explicit) return {};
-  return PublicPorts(ConfiguredAddresses(config, identity))
+  return ExposedPorts(config, ConfiguredAddresses(config, identity))
       .value_or(std::map<TlsListener, std::string>());
 }
 
@@ -70,23 +101,6 @@ std::string WhyTokensAreExpected(const ServedProcess& process, const SecurityKee
   const bool checks_certificates = (security.stance().enforced & kClientCertificatesGuard) != 0;
   if (checks_certificates && PlaintextWarnings(*process.tls, ports).empty()) return "";
   return ServesOtherMachines(ports) ? "other machines can reach it" : "";
-}
-
-// `host`: NAME or NAME:PORT. Containers reach their own machine by the last two names.
-bool IsHostForLocalClients(const std::string& host) {
-  const std::string address = absl::AsciiStrToLower(host) + ":";
-  const std::string name = address.substr(0, address.find(':'));
-  return IsForLoopback(address) || name.ends_with(".localhost") || name == "host.docker.internal" ||
-         name == "host.containers.internal";
-}
-
-// Empty: no setting suggests a proxy.
-std::string FlagThatSuggestsProxy(const ServeConfig& config, const ListeningPorts& ports) {
-  if (!ports.contains(kHttpTls) && !ports.contains(kSqsTls)) return "";
-  if (!std::ranges::all_of(config.http_hosts, IsHostForLocalClients)) return "--http-hosts";
-  const std::string& url = config.sqs_public_url;
-  if (!ports.contains(kSqsTls) || url.empty()) return "";
-  return IsHostForLocalClients(url.substr(url.rfind('/') + 1)) ? "" : "--sqs-public-url";
 }
 
 std::string ComingChangeFinding(const SecurityStance& stance) {
@@ -136,7 +150,7 @@ absl::Status CheckNewNodeSafeguards(const ServeConfig& config, const NodeTls& tl
   ASSIGN_OR_RETURN(const SecurityStance stance,
                    StanceOf(config, /*needed=*/0, DataOrigin::kOwn,
                             {.is_open_only_on_request = true,
-                             .public_ports = ExpectedPublicPorts(config, Identity())}));
+                             .public_ports = ExpectedExposedPorts(config, Identity())}));
   return config.names_others() ? CheckTlsForImpliedTokens(config, stance, tls) : absl::OkStatus();
 }
 
@@ -144,7 +158,7 @@ absl::Status CheckSafeguards(const ServeConfig& config, const DataDir& data, con
   ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data.path()));
   ASSIGN_OR_RETURN(
       const SecurityStance stance,
-      StanceOnData(config, data.identity(), record, ExpectedPublicPorts(config, data.identity())));
+      StanceOnData(config, data.identity(), record, ExpectedExposedPorts(config, data.identity())));
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(data));
   return members.members.size() > 1 ? CheckTlsForImpliedTokens(config, stance, tls)
                                     : absl::OkStatus();
@@ -156,7 +170,7 @@ absl::Status AdoptSafeguards(const ServeConfig& config, const MembersView& membe
   ASSIGN_OR_RETURN(const SecurityRecord record, ReadSecurityRecord(data->dir->path()));
   std::map<TlsListener, std::string> public_ports;
   if (!config.auth_is_explicit) {
-    ASSIGN_OR_RETURN(public_ports, PublicPorts(data->addresses));
+    ASSIGN_OR_RETURN(public_ports, ExposedPorts(config, data->addresses));
   }
   ASSIGN_OR_RETURN(const SecurityStance stance,
                    StanceOnData(config, identity, record, std::move(public_ports)));

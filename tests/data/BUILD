@@ -55,6 +55,7 @@ exports_files(
         "level5/killed.tar.xz",
         "level6/killed.tar.xz",
         "level7/killed.tar.xz",
+        "level9/killed.tar.xz",
     ],
     visibility = [
         "//tests/api/contract:__pkg__",

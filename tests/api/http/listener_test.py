@@ -39,8 +39,8 @@ class ListenerTest(unittest.TestCase):
     def test_open_node_warns_if_its_settings_suggest_a_proxy(self) -> None:
         sqs = {"listen_sqs": "127.0.0.1:0"}
         cases: list[tuple[dict[str, str], int]] = [
-            ({"http_hosts": "queues.example.com"}, 1),
-            (sqs | {"sqs_public_url": "https://sqs.example.com"}, 1),
+            ({"http_hosts": "queues.example.com", "auth": "optional"}, 1),
+            (sqs | {"sqs_public_url": "https://sqs.example.com", "auth": "optional"}, 1),
             (sqs | {"sqs_public_url": "http://localhost:9324"}, 0),
             ({"http_hosts": "host.docker.internal"}, 0),
             ({"http_hosts": "queues.example.com", "auth": "required"}, 0)]
@@ -51,7 +51,7 @@ class ListenerTest(unittest.TestCase):
             self.assertEqual(len(node.events("open_behind_proxy")), count, settings)
 
     def test_foreign_host_learns_nothing_but_health(self) -> None:
-        node = Node(self, http_hosts="Proxy.example.com:443").wait_ready()
+        node = Node(self, http_hosts="Proxy.example.com:443", auth="optional").wait_ready()
         paths = ["/v1/Holdfast/ListQueues", "/auth/session", "/metrics", "/healthz", "/readyz"]
 
         def answers(host: str, **headers: str) -> list[int]:

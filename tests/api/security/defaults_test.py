@@ -10,7 +10,8 @@ from typing import Any
 from tests.harness import overlap, ports
 from tests.harness.cluster import member_settings
 from tests.harness.node import Node, create_certificates
-from tests.harness.process import temporary_folder
+from tests.harness.process import run, temporary_folder
+from tests.harness.receiver import receiving
 
 HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).absolute())
 SECRET = "5e" * 32
@@ -86,6 +87,42 @@ class Defaults(unittest.TestCase):
             # The last start inherits the need for tokens.
             self.assert_fails(self.start(data_dir=node.data, listen_http=PUBLIC, **choice),
                               f"cannot listen on {PUBLIC}")
+
+    def test_node_behind_a_proxy_needs_a_choice_from_level_10(self) -> None:
+        http: dict[str, Any] = {"listen_http": "127.0.0.1:0", "http_hosts": "queues.example.com"}
+        sqs: dict[str, Any] = {"listen_sqs": "127.0.0.1:0", "sqs_public_url": "https://sqs.example"}
+        self.assert_fails(self.start(**http), "the proxy that --http-hosts .*--auth optional")
+        self.assert_fails(self.start(**sqs), "the proxy that --sqs-public-url .*--auth optional")
+        old = self.start(data_dir=self.level_9_data(), **http).wait_ready()
+        self.assertEqual(old.request("GET", "/v1/Holdfast/ListQueues")[0], 200)
+        self.assertRegex(old.cli("cluster", "status", codes=ANY_CODE).stdout,
+                         "from feature level 10, .*does not start.*--http-hosts")
+        self.assertIn("needs the setting auth", old.cli("cluster", "upgrade", codes=[1]).stderr)
+
+    def test_only_a_drill_holds_back_its_pushes(self) -> None:
+        notice = "so it sends no pushes"
+        voter = self.start(shards=1).wait_ready()
+        address = ports.reserve_address()
+        voter.cli("cluster", "add", 2, address, "--standby")
+        standby = self.start(node_id=2, listen=address, join=voter.address).wait_ready()
+        voter.kill()
+        standby.stop()
+        copy = self.folder / "copy"
+        run("cp", "-a", standby.data, copy)
+        run(HOLDFAST, "cluster", "recover", "--unsafe", "--data-dir", copy)
+        drill = self.start(data_dir=copy, node_id=2).wait_ready()
+        self.assertIn(notice, drill.log.read_text())
+        drill.stop()
+
+        with receiving() as receiver:
+            allowed = self.start(data_dir=copy, node_id=2, push_allow="localhost").wait_ready()
+            allowed.cli("queue", "set", "hooks", "--push", f"{receiver.url}/200")
+            allowed.cli("enqueue", "hooks", "x")
+            receiver.first("/200")
+            allowed.stop()
+        run(HOLDFAST, "cluster", "recover", "--unsafe", "--fence", "--data-dir", standby.data)
+        failover = self.start(data_dir=standby.data, node_id=2).wait_ready()
+        self.assertNotIn(notice, failover.log.read_text())
 
     def test_cluster_with_token_files_needs_tls_or_a_choice(self) -> None:
         members = member_settings(2)

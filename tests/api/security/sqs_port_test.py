@@ -90,7 +90,8 @@ class Port(unittest.TestCase):
         self.assertIn("--sqs-key-file", self.why_no_key(node))
 
     def test_web_pages_cannot_use_an_open_node(self) -> None:
-        node = self.start(sqs_public_url="HTTPS://sqs.example/", sqs_account="123456789012")
+        node = self.start(sqs_public_url="HTTPS://sqs.example/", sqs_account="123456789012",
+                          auth="optional")
         form = "Action=CreateQueue&QueueName=q"
         for headers, code in [({}, "MissingAuthenticationToken"),
                               ({"Authorization": "Basic YTpi"}, "IncompleteSignature"),
