@@ -119,11 +119,10 @@ void Kick(CliContext* context, const QueueArguments& arguments) {
   PrintKicked(context, *response);
   std::fflush(stdout);
   if (const uint32_t doubles = response->skipped_doubles(); doubles > 0) {
-    const std::string code(kWarnKickDoublesJob.code);
-    context->Fail(absl::FailedPreconditionError(
-        absl::StrCat(doubles, doubles == 1 ? " job stays" : " jobs stay", " buried. ",
-                     kWarnKickDoublesJob.Message(""), " To go ahead anyway, use --accept ", code,
-                     ". [", code, "]")));
+    // The response's warning has said why.
+    context->Fail(absl::FailedPreconditionError(absl::StrCat(
+        doubles, doubles == 1 ? " job stays" : " jobs stay",
+        " buried. To go ahead anyway, use --accept ", std::string(kWarnKickDoublesJob.code))));
   }
   const uint32_t skipped = response->skipped_sleeping();
   if (skipped == 0 || context->json()) return;

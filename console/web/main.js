@@ -9,6 +9,7 @@ import { setClock, updateTimes } from './lib/time.js';
 import { findGroup } from './actions/group_everywhere.js';
 import { editSettings } from './actions/settings.js';
 import { button } from './parts/buttons.js';
+import { askAboutGuard } from './parts/dialog.js';
 import { banner, heading, tab } from './parts/elements.js';
 import { notifyOfWarnings } from './parts/notices.js';
 import { batchesView, batchView } from './views/batches.js';
@@ -171,6 +172,7 @@ addEventListener('resize', () => revealCurrentTabs(document));
 addEventListener('warnings', (event) =>
   notifyOfWarnings(/** @type {CustomEvent} */ (event).detail),
 );
+addEventListener('guard', (event) => askAboutGuard(/** @type {CustomEvent} */ (event).detail));
 addEventListener('unauthenticated', () => {
   if (loginNeeded) return;
   loginNeeded = true;

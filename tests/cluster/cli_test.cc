@@ -107,7 +107,7 @@ TEST_F(Cli, TakesAJobThroughItsLife) {
   ExpectSays(Run({"touch", lease}), 0, "touched");
   ExpectSays(Run({"release", lease, "--delay", "1h"}), 0, "released");
   ExpectSays(Run({"delete", lease}), 1, "LEASE_INVALID");
-  ExpectSays(Run({"kick", "q"}), 0, "1 job kicked");
+  ExpectSays(Run({"kick", "q", "--from", "delayed"}), 0, "1 job kicked");
   const std::string second = Json({"reserve", "q"})[0]["lease"];
   ExpectSays(Run({"bury", second}), 0, "buried");
   ExpectSays(Run({"peek", "q", "--state", "buried"}), 0, "reason: by_worker");
@@ -271,7 +271,7 @@ TEST_F(Cli, AFailingJobOfAQueueWithoutAPolicyFollowsTheClustersDefault) {
 }
 
 TEST_F(Cli, AQueuesOwnPolicyComesBeforeTheClustersDefault) {
-  Run({"queue", "set", "q", "--max-attempts", "0", "--backoff-min", "0"});
+  Run({"queue", "set", "q", "--max-attempts", "unlimited", "--backoff-min", "0"});
   Run({"queue", "defaults", "--max-attempts", "1"});
   Run({"enqueue", "q", "x"});
   for (int i = 0; i < 3; ++i) {

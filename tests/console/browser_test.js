@@ -346,8 +346,9 @@ async function groupsSayWhyTheyWait() {
   await user.confirm(`Delete job ${delayed.id} of ${queue}`);
   await server.call('Holdfast/PauseQueue', { queue });
   await user.click('End holds', user.row('hooli'));
-  await user.sees('It also ends the pause');
-  await user.confirm(`Resume ${queue}`);
+  await user.confirm(`End the holds in ${queue}`);
+  assert((await server.call('Holdfast/GetQueue', { name: queue })).paused);
+  await user.click('Resume');
   await waitUntil(async () => {
     const { groups } = await server.call('Holdfast/ListGroups', { queue, only_waiting: true });
     return groups.map(({ name }) => name).join() === 'initech,stark';

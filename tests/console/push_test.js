@@ -233,7 +233,7 @@ async function holdIsShownAndEnded() {
   await user.sees(/Lag \d/, user.row('/busy'));
   await user.sees('0 jobs', user.row('held-copies'));
   await user.click('End hold');
-  await user.confirm(`Resume ${queue}`);
+  await user.confirm(`End the holds in ${queue}`);
   await waitUntil(() => holdsToAskFor < 0);
 }
 

@@ -381,7 +381,7 @@ async function batchLinksToItsJobs() {
   await server.call('Holdfast/Delete', { leases: [await reserve(queue)] });
   await server.call('Holdfast/Bury', { leases: [await reserve(queue)] });
   await user.open('batch', { queue, name: 'other' });
-  assert.equal(await fact('Strict').innerText(), 'No');
+  assert.match(await fact('Strict').innerText(), /^Yes/);
   await user.open('batch', { queue, name: HOSTILE });
   assert.match(await fact('Strict').innerText(), /^Yes/);
   await user.click('Finished');
@@ -412,16 +412,10 @@ async function cancelWaitsForTheHandler() {
   const [id] = await server.enqueue(queue, ['x']);
   await user.open('queue', { queue });
   await user.click('Edit options');
-  const dialog = page.locator('dialog');
-  const warning = 'no effect on jobs that become dead letters';
+  assert.equal(await user.field('When a cancel ends a running job').inputValue(), 'auto');
   await user.field('When a cancel ends a running job').selectOption('Wait');
-  await user.field('When a job of a group fails').selectOption('Stop');
-  assert.equal(await dialog.getByText(warning).isVisible(), false);
-  await user.fill({ 'Dead letter queue': 'exports.dead' });
-  await user.sees(warning, dialog);
   await user.confirm('Save options');
-  await user.sees(warning, page.locator('main'));
-  assert.equal(await fact('When a cancel ends a running job').innerText(), 'wait');
+  await user.sees(/^wait$/, fact('When a cancel ends a running job').locator('..'));
 
   const leases = [await reserve(queue)];
   await user.open('job', { id });

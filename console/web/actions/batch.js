@@ -18,7 +18,7 @@ function cancelBatch({ queue, name, pending, strict }) {
         'p',
         {},
         'This closes the batch and deletes its pending jobs, including those that workers hold. ',
-        strict && 'The batch is strict, so its buried jobs are deleted too. ',
+        strict && 'If its producer asked for strict, its buried jobs are deleted too. ',
         'Its on_end follow-up is still enqueued. You cannot undo this.',
       ),
     ],

@@ -122,8 +122,7 @@ export function enqueue(queue, group) {
         jobs: [{ ...toJob(values), group: typedName(values.group, group) }],
         request_id,
       });
-      const { job_id: id, error, deduplicated, replaced } = results[0];
-      if (error) throw new Error(error.message);
+      const { job_id: id, deduplicated, replaced } = results[0];
       if (deduplicated) notify(`Job ${id} already has this key, so nothing was added.`);
       else notify(`Enqueued job ${id}${replaced ? ', which replaced the earlier job' : ''}.`);
       go(href('job', { id }));

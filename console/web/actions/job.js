@@ -14,16 +14,17 @@ import { notify } from '../parts/notices.js';
 // A cancelled job leaves a record even if history is off.
 const KEEP_CANCELLED = '300s';
 const CHILDREN_TOO = ' Its open children are cancelled.';
+/** @type {Record<string, string>} What a cancel does to a reserved job, by its queue's mode. */
+const CANCELS = {
+  CANCEL_MODE_NOW: 'The job ends as cancelled, and its worker loses the lease.',
+  CANCEL_MODE_WAIT:
+    'The worker is asked to stop. The job ends as cancelled when its handler has stopped or its lease ends.',
+  auto: 'The worker is asked to stop, and the job ends as cancelled. If the queue is ordered or limits its reserved jobs, the job keeps its place until its handler has stopped.',
+};
 
 /** @param {string} state */
 export function canRetry(state) {
   return state === 'buried' || state === 'delayed';
-}
-
-/** @param {{results: Api.JobResult[]}} answer */
-function throwIfRefused({ results: [result] }) {
-  if (result.error) throw new Error(result.error.message);
-  return result;
 }
 
 /** @param {string} id */
@@ -31,7 +32,7 @@ const endsLater = (id) => `Job ${id} is cancelled, and ends when its handler has
 
 /** @type {(id: string, steps?: string[]) => Promise<void>} */
 export async function retryJob(id, steps) {
-  throwIfRefused(await call('Holdfast/KickJobs', { job_ids: [id], steps }));
+  await call('Holdfast/KickJobs', { job_ids: [id], steps });
   notify(`Job ${id} is ready.`);
   refresh();
 }
@@ -52,10 +53,9 @@ export function deleteJob({ id, queue, state, open_children }, afterward = 'leav
     danger: true,
     command: () => ['jobs', 'delete', id, ...(reserved ? ['--cancel-reserved'] : [])],
     async action(_, request_id) {
-      const { lease_continues } = throwIfRefused(
-        await call('Holdfast/DeleteJobs', { job_ids: [id], cancel_reserved: reserved, request_id }),
-      );
-      notify(lease_continues ? endsLater(id) : `Deleted job ${id}.`);
+      const request = { job_ids: [id], cancel_reserved: reserved, request_id };
+      const { results } = await call('Holdfast/DeleteJobs', request);
+      notify(results[0].lease_continues ? endsLater(id) : `Deleted job ${id}.`);
       if (afterward === 'leave') go(href('queue', { queue, state: words(state) }));
     },
   });
@@ -72,9 +72,7 @@ export function cancelJob({ id, queue, state, open_children }, mode) {
     content: h(
       'p',
       {},
-      reserved && mode === 'CANCEL_MODE_WAIT'
-        ? 'The worker is asked to stop. The job ends as cancelled when its handler has stopped or its lease ends.'
-        : `The job ends as cancelled${reserved ? ', and its worker loses the lease' : ''}.`,
+      reserved ? (CANCELS[mode ?? ''] ?? CANCELS.auto) : 'The job ends as cancelled.',
       open_children > 0 && CHILDREN_TOO,
       ' This does not undo what the worker has done so far.',
     ),
@@ -84,8 +82,8 @@ export function cancelJob({ id, queue, state, open_children }, mode) {
     command: () => ['jobs', 'cancel', id],
     async action(_, request_id) {
       const request = { job_ids: [id], cancel_reserved: true, keep_finished: KEEP_CANCELLED };
-      const result = throwIfRefused(await call('Holdfast/DeleteJobs', { ...request, request_id }));
-      notify(result.lease_continues ? endsLater(id) : `Cancelled job ${id}.`);
+      const { results } = await call('Holdfast/DeleteJobs', { ...request, request_id });
+      notify(results[0].lease_continues ? endsLater(id) : `Cancelled job ${id}.`);
     },
   });
 }

@@ -40,7 +40,7 @@ function settingFields(settings) {
     box(
       'fields',
       choice('Each job goes to', 'mode', MODES, mode),
-      field('Timeout', 'timeout', { value: exactSpan(timeout), hint: 'Empty: 10s.' }),
+      field('Timeout', 'timeout', { value: exactSpan(timeout), hint: 'Empty: 30s.' }),
       field('Requests at once', 'concurrency', {
         value: concurrency,
         hint: 'To each subscriber, at most. Empty: 32.',

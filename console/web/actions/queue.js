@@ -8,7 +8,6 @@ import { refresh } from '../lib/live.js';
 import { go, href, reload } from '../lib/route.js';
 import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
-import { banner } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
@@ -53,22 +52,31 @@ async function resume(queue) {
 }
 
 /**
- * Asks first, because the only call that ends the hold of a group or a subscriber resumes the whole
- * queue.
+ * Leaves a pause. Below feature level 10, only a resume ends holds, so the queue must have none.
  * @param {string} queue
  */
-export async function endHolds(queue) {
-  const { paused, hold_end_time } = await call('Holdfast/GetQueue', { name: queue });
+async function endOnlyHolds(queue) {
+  await call('Holdfast/ResumeQueue', { queue, only_holds: true }).catch(async (error) => {
+    if (error.reason !== 'FEATURE_LEVEL_TOO_LOW') throw error;
+    if ((await call('Holdfast/GetQueue', { name: queue })).paused)
+      throw new Error('Below feature level 10, this would end the pause too. Resume the queue.');
+    await call('Holdfast/ResumeQueue', { queue });
+  });
+  notify(`Ended the holds in ${queue}.`);
+  refresh();
+}
+
+/**
+ * Asks first, because the only call that ends the hold of a group or a subscriber ends all.
+ * @param {string} queue
+ */
+export function endHolds(queue) {
   ask({
     title: `End the holds in ${queue}`,
-    content: [
-      h('p', {}, 'This ends the holds of all groups and subscribers of the queue.'),
-      (paused || hold_end_time) &&
-        banner('warning', `It also ends the ${paused ? 'pause' : 'hold'} of the queue itself.`),
-    ],
-    confirm: `Resume ${queue}`,
-    command: () => ['resume', queue],
-    action: () => resume(queue),
+    content: h('p', {}, 'This ends the holds of the queue and all its groups and subscribers.'),
+    confirm: `End the holds in ${queue}`,
+    command: () => ['resume', queue, '--only-holds'],
+    action: () => endOnlyHolds(queue),
   });
 }
 
@@ -76,7 +84,7 @@ export async function endHolds(queue) {
 export function pauseButtons({ name, paused, hold_end_time, pushes }) {
   if (paused) return button('Resume', () => resume(name));
   return [
-    hold_end_time && button('End hold', () => resume(name)),
+    hold_end_time && button('End hold', () => endOnlyHolds(name)),
     button('Pause', () => pause(name, pushes)),
   ];
 }
@@ -127,7 +135,7 @@ export function purgeQueue(queue) {
 export function deleteQueue(name) {
   return askByName(name, {
     title: `Delete queue ${name}`,
-    effect: 'It also deletes the options, the schedules and the records of finished jobs.',
+    effect: 'It also deletes its options, schedules, subscribers, batches and finished jobs.',
     command: ['queue', 'delete', name],
     async action(request_id) {
       const { deleted_jobs } = await call('Holdfast/DeleteQueue', { name, request_id });

@@ -1,6 +1,6 @@
 // Shows and edits the options of a queue (docs/queue-options.md).
 
-import { call } from '../lib/api.js';
+import { call, overridesGuard } from '../lib/api.js';
 import { box } from '../lib/dom.js';
 import {
   bytes,
@@ -23,7 +23,7 @@ import { notify } from '../parts/notices.js';
 /** @type {Record<string, string>} By form field. */
 const HINTS = {
   back_after_attempts: 'Keeps a failing job from blocking the others.',
-  cancel_mode: 'Wait: when its handler has stopped.',
+  cancel_mode: 'Wait: when its handler has stopped. Auto: the same if order or a limit needs it.',
   dead_letter_queue: 'Gets the jobs that run out of attempts or time.',
   group_balance: '1 shares the workers evenly. Empty: groups take turns.',
   group_max_jobs: 'Keeps one tenant from filling the queue.',
@@ -72,9 +72,11 @@ const KINDS = {
     read: (values, { name }) => values[name] === 'on',
   },
   choice: {
-    // An older node leaves a newer option unspecified. The first word is the default.
+    // An unspecified option has its default: auto if that is a word, and otherwise the first.
     show: (value, { name, prefix, words = [] }) => ({
-      [name]: words.find((word) => prefix + word.toUpperCase() === value) ?? words[0],
+      [name]:
+        words.find((word) => prefix + word.toUpperCase() === value) ??
+        (words.includes('auto') ? 'auto' : words[0]),
     }),
     read: (values, { name, prefix }) => prefix + values[name].toUpperCase(),
   },
@@ -105,7 +107,8 @@ const KINDS = {
     }),
     show: (policy) => ({
       max_attempts: policy ? unlessZero(policy.max_attempts) || 'unlimited' : '',
-      backoff_min: exactSpan(policy?.backoff_min),
+      // An empty field would inherit the cluster's backoff.
+      backoff_min: policy ? exactSpan(policy.backoff_min) || '0s' : '',
       backoff_max: exactSpan(policy?.backoff_max),
       multiplier: unlessZero(policy?.multiplier_percent),
     }),
@@ -169,16 +172,16 @@ function optionValue(name, value) {
   return name === 'dead_letter_queue' ? queueLink(value) : value;
 }
 
-/** @param {Values} values */
-function stopMissesLetters({ group_failure, dead_letter_queue }) {
-  return group_failure === 'stop' && dead_letter_queue.trim() !== '';
-}
-
-function stopWarning() {
-  return banner(
-    'warning',
-    'Stopping a group has no effect on jobs that become dead letters. They leave the queue, so their group goes on.',
-  );
+/**
+ * The text that names the limits of 0, and whether one of them replaces a real limit.
+ * @param {Values} before
+ * @param {Values} values
+ */
+function zeroLimits(before, values) {
+  const isSet = (/** @type {string} */ name) => before[name] && before[name] !== 'unlimited';
+  const zeros = LIMITS.filter((name) => /^\s*0+\s*(\/|$)/.test(values[name]));
+  const text = `${zeros.map((name) => LABELS[name]).join(', ')}: 0 means unlimited, so it stops nothing.`;
+  return { text: zeros.length > 0 ? text : '', removesLimit: zeros.some(isSet) };
 }
 
 /**
@@ -194,7 +197,6 @@ export function optionFacts(queue) {
     .map(([name, value]) => [LABELS[name], optionValue(name, value)]);
   return [
     facts(Object.fromEntries(entries)),
-    stopMissesLetters(values) && stopWarning(),
     queue.retry_policy_is_default && note("Attempts and backoff follow the cluster's default."),
   ];
 }
@@ -206,20 +208,18 @@ export async function editOptions(name) {
     formField(option, value),
     option === 'ttl' &&
       choice(
-        'Apply the time to live to',
+        'Apply a shorter time to live to',
         'retroactive',
         { '': 'Later jobs', on: 'Existing jobs too' },
         '',
-        'A shorter time can expire existing jobs at once.',
+        'Existing jobs may then expire at once. A longer time always extends them.',
       ),
   ]);
   const zeros = banner('warning');
-  const warning = stopWarning();
   const dialog = ask({
     title: `Options of ${name}`,
     content: [
       box('fields', fields),
-      warning,
       zeros,
       note(
         "Write rates like 100/s and durations like 5m. Empty means the default. Clear the last four fields to use the cluster's retry policy.",
@@ -233,6 +233,8 @@ export async function editOptions(name) {
       if (retroactive_ttl) changed.ttl = after.ttl;
       const update_mask = maskOf(changed);
       if (!update_mask) return;
+      const { text, removesLimit } = zeroLimits(before, values);
+      if (removesLimit && !(await overridesGuard(text))) throw new Error('Nothing was saved.');
       await call('Holdfast/UpdateQueue', {
         queue: { name, ...changed },
         update_mask,
@@ -242,13 +244,8 @@ export async function editOptions(name) {
     },
   });
   function showWarning() {
-    const values = valuesOf(dialog);
-    warning.hidden = !stopMissesLetters(values);
-    const labels = LIMITS.filter((each) => /^\s*0+\s*(\/|$)/.test(values[each])).map(
-      (each) => LABELS[each],
-    );
-    zeros.hidden = labels.length === 0;
-    zeros.textContent = `${labels.join(', ')}: 0 means unlimited, so it stops nothing.`;
+    zeros.textContent = zeroLimits(before, valuesOf(dialog)).text;
+    zeros.hidden = !zeros.textContent;
   }
   dialog.addEventListener('input', showWarning);
   showWarning();

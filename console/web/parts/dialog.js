@@ -1,6 +1,6 @@
 import { messageOf, newRequestId, outcomeUnknown } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { commandLine } from '../lib/format.js';
+import { commandLine, visibleText } from '../lib/format.js';
 import { refreshAfterAction } from '../lib/live.js';
 import { button, copyButton } from './buttons.js';
 import { field, form, valuesOf } from './forms.js';
@@ -60,4 +60,20 @@ export function ask({ title, content, confirm, dismiss, danger, queueToType, com
   document.body.append(dialog);
   dialog.showModal();
   return body;
+}
+
+/**
+ * Shows a guard's message, and reports whether the user goes ahead.
+ * @param {{message: string, resolve: (goesAhead: boolean) => void}} guard
+ */
+export function askAboutGuard({ message, resolve }) {
+  const body = ask({
+    title: 'Go ahead anyway?',
+    content: h('p', {}, visibleText(message)),
+    confirm: 'Go ahead',
+    dismiss: 'Back',
+    danger: true,
+    action: () => resolve(true),
+  });
+  body.parentElement?.addEventListener('close', () => resolve(false));
 }

@@ -4,7 +4,7 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path("console/web")
-BYTES_MAX = 352_000
+BYTES_MAX = 355_000
 CONTENT_TYPES = {".css": "text/css", ".html": "text/html", ".js": "text/javascript",
                  ".svg": "image/svg+xml"}
 # Octal escapes end after three digits, unlike hexadecimal ones. "?" could start a trigraph.

@@ -41,6 +41,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     tags = ["no-tsan"],
 ) for name in [
     "apply_file_test",
+    "apply_guards_test",
     "apply_push_test",
     "apply_test",
     "export_test",
@@ -75,6 +76,20 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "children_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "defaults_test",
+    size = "medium",
+    srcs = [
+        "//tests/api/guards:terminal.py",
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "defaults_test.py",
     tags = ["no-tsan"],
 )
 

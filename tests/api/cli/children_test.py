@@ -114,7 +114,7 @@ class ChildrenTest(unittest.TestCase):
             {"kind": "STEP_KIND_SLEEP", "name": "nap", "delay": "3600s"}])
         again, nap = self.ask("jobs", "tree", self.root)["steps"]
         self.assertEqual((again["reset"], nap["state"], nap["delay"]), (True, "sleeping", "1h"))
-        self.cli("kick", "flows", "--include-sleeping")
+        self.cli("kick", "flows", "--from", "delayed", "--include-sleeping")
         self.assertEqual(states(self.ask("jobs", "tree", self.root))["nap"], "done")
 
     def test_a_tree_has_no_details_of_a_queue_that_the_caller_may_not_inspect(self) -> None:

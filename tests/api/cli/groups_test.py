@@ -151,14 +151,17 @@ class GroupsTest(unittest.TestCase):
         self.assertEqual(self.ask(*delete, "--group", "a")["changed_jobs"], 2)
         self.assertEqual(self.groups_of_jobs(), ["b", "b", "", ""])
 
-    def test_stop_with_a_dead_letter_queue_gets_a_warning(self) -> None:
-        for flags, warns in (("--group-failure stop", False), ("--dead-letter-queue dead", True),
-                             ("--max-jobs 5", False), ("--group-failure wait", False),
-                             ("--group-failure stop", True)):
-            errors = self.cli("queue", "set", "q", *flags.split()).stderr
-            self.assertEqual("no effect on jobs that become dead letters" in errors, warns, flags)
+    def test_stop_keeps_a_failed_job_buried_despite_a_dead_letter_queue(self) -> None:
+        flags = "--group-ordered --group-failure stop --max-attempts 1 --dead-letter-queue dead"
+        self.assertEqual(self.cli("queue", "set", "q", *flags.split()).stderr, "")
+        for group in "a", "a":
+            self.add(group)
+        self.cli("release", self.take(), "--fail")
+        counts = self.ask("queue", "get", "q")["counts"]
+        self.assertEqual((counts["buried"], counts["stopped_groups"]), (1, 1))
+        self.cli("reserve", "q", codes=[3])
 
-    def test_move_warns_if_it_leaves_the_retry_of_a_group_behind(self) -> None:
+    def test_move_is_rejected_if_it_leaves_the_retry_of_a_group_behind(self) -> None:
         self.cli("queue", "set", "q", "--group-ordered")
         for group in "a", "a", "b":
             self.add(group)
@@ -167,7 +170,7 @@ class GroupsTest(unittest.TestCase):
         move = ("jobs", "move", "--queue", "q", "--to", "new", "--state")
         detail = f"group a waits for the retry of job {job['id']}."
         self.assertIn(detail, self.cli(*move, "ready", "--dry-run").stderr)
-        self.assertIn(detail, self.cli(*move, "ready", "--warnings", "error", codes=[1]).stderr)
+        self.assertIn(detail, self.cli(*move, "ready", codes=[1]).stderr)
         for flags in ["ready", "--group", "b"], ["delayed"], ["ready"]:
             self.assertNotIn("warning", self.cli(*move, *flags).stderr)
 

@@ -168,7 +168,7 @@ class WorkflowsTest(unittest.TestCase):
 
     def test_job_whose_follow_ups_are_refused_waits_like_any_failed_job(self) -> None:
         script = """echo '{"queue": "no name", "body": ""}' > "$HOLDFAST_FOLLOW_UPS" """
-        self.cli("queue", "set", "q", "--backoff-min", "0s", "--backoff-max", "0s")
+        self.cli("queue", "defaults", "--backoff-min", "0s", "--backoff-max", "0s")
         self.cli("enqueue", "q", "x")
         for _ in range(9):
             self.cli("release", self.take("q")["lease"], "--fail")

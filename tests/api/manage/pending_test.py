@@ -83,7 +83,7 @@ class CrossingsTest(PendingCase):
 
     def test_tasks_neither_run_nor_move_it(self) -> None:
         job, _ = self.begin()
-        self.cli("kick", "q")
+        self.cli("kick", "q", "--from", "delayed")
         self.cli("jobs", "kick", job, codes=[1])
         for words in ("retry",), ("move", "--to", "other"):
             self.add("q", delay="3600s")

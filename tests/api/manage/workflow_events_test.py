@@ -104,15 +104,16 @@ class CommandsTest(EventCase):
         timed = self.listen(TIMER)
         self.send(sleepers[0])
         self.assertEqual(self.tree(sleepers[0]), ["nap sleep sleeping", "paid message arrived"])
-        self.assertEqual(self.ask("kick", "flows"), {"kicked": 0, "skipped_sleeping": 3})
-        self.assertIn("--include-sleeping", self.cli("kick", "flows").stderr)
+        kick = "kick", "flows", "--from", "delayed"
+        self.assertEqual(self.ask(*kick), {"kicked": 0, "skipped_sleeping": 3})
+        self.assertIn("--include-sleeping", self.cli(*kick).stderr)
         retry = "jobs", "retry", "--queue", "flows", "--state", "delayed"
         self.assertIn("Sleeping workflows are skipped", self.cli(*retry).stderr)
         self.assertEqual(self.counts("flows"), {"delayed": 3})
         self.assertEqual([job["id"] for job in
                           self.ask("jobs", "list", "flows", "--state", "suspended")], [timed])
         self.cli(*retry, "--id", sleepers[0])
-        self.assertEqual(self.ask("kick", "flows", "--include-sleeping")["kicked"], 1)
+        self.assertEqual(self.ask(*kick, "--include-sleeping")["kicked"], 1)
         self.assertEqual(self.counts("flows"), {"ready": 2, "delayed": 1})
 
 
