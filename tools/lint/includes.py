@@ -95,7 +95,8 @@ _VOCABULARY = ("queue/model/command.h", "queue/model/failure_record.h", "queue/m
                "queue/model/outcome.h", "queue/model/queue_options.h", "queue/model/records.h",
                "server/engine/codec/command_codec.h", "server/engine/codec/payload_codec.h",
                "server/engine/codec/payload_ref.h", "queue/model/pending.h",
-               "queue/model/command_warning.h", "queue/model/workflow.h")
+               "queue/model/command_warning.h", "queue/model/workflow.h",
+               "server/engine/codec/addressed_job_codec.h", "server/engine/codec/sqs_delay.h")
 
 _OURS = re.compile(r"^(base|cli|client|proto|queue|replication|rpc|server|storage|tests|tools)/")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "queue/model/command_warning.h"
-#include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 #include "server/api/setting_warnings.h"
 #include "server/api/warning_read.h"
