@@ -153,8 +153,11 @@ void Release(CliContext* context, const SettleArguments& arguments) {
     if (!known.ok()) return context->Fail(known);
     *request.mutable_hold_group() = ToProto(*arguments.hold_group);
   }
-  // Without a mode, the server backs off a job that keeps coming back.
+  // Without a mode and a slot, the server backs off a job that keeps coming back.
   if (arguments.fail) request.set_mode(v1::RELEASE_MODE_FAIL);
+  request.set_request_id(MakeRequestId());
+  *request.mutable_request_id_lifetime() =
+      ToProto(RequestIdLifetime(context->client().options().timeout));
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
   if (response.has_value()) PrintSettled(context, arguments, *response, "released");

@@ -178,6 +178,7 @@ class QueueTest(DefaultsCase):
 class OldLevelTest(unittest.TestCase):
     def test_guard_only_warns_while_a_kick_and_a_full_queue_are_safe(self) -> None:
         node = start_level_5(self)
+        node.cli("cluster", "upgrade", "--level", 9)
         self.assertRegex(node.cli(*LATE).stderr, r"warning: .*\[delay_beyond_ttl\]")
         self.assertEqual(node.ask("kick", "q"), {"kicked": 0})
         node.cli("queue", "set", "q", "--max-jobs", 1)

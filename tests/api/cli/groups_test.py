@@ -123,8 +123,10 @@ class GroupsTest(unittest.TestCase):
         self.follow(stuck("retry", ids[0], f"the retry of job {ids[0]} at"), "to retry the job")
         self.cli("release", self.take(), "--hold-group", "1h")
         self.follow(stuck("hold", None, "on hold until"), "to end all holds")
-        self.cli("reserve", "q", "--wait", "60s", "--lease", "1h")
+        (job,) = self.ask("reserve", "q", "--wait", "60s", "--lease", "1h")
         self.follow(stuck("limit", ids[0], f"job {ids[0]} is reserved"), "to delete the job")
+        self.cli("reserve", "q", codes=[3])  # The job keeps its place until its worker settles it.
+        self.cli("release", job["lease"], codes=[1])
         self.cli("queue", "set", "q", "--group-max-rate", "1/h")
         self.cli("delete", self.take())
         self.assertRegex(stuck("rate", None, "--group-max-rate"),

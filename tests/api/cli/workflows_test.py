@@ -80,7 +80,7 @@ class WorkflowsTest(unittest.TestCase):
         self.cli("enqueue", "q", "--lines", "-", "--batch", "b 1", "--strict", stdin="1\n")
         self.cli("enqueue", "q", "2", "--batch", "b 1", "--strict", "--close")
         self.assertIn("strict: on\n", self.cli("batch", "show", "q", "b 1").stdout)
-        self.assertNotIn("strict", self.ask("batch", "show", "q", "plain"))
+        self.assertTrue(self.ask("batch", "show", "q", "plain")["strict"])
         self.cli("bury", self.take("q")["lease"], self.take("q")["lease"])
         buried = ("q", "--state", "buried", "--batch", "b 1")
         self.assertEqual([job["body"] for job in self.ask("jobs", "list", *buried, "--bodies")],
