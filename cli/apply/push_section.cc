@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
+#include "base/url.h"
 #include "cli/apply/file_keys.h"
 #include "cli/apply/match_key.h"
 #include "cli/apply/secret_value.h"
@@ -67,6 +68,19 @@ const FileSubscriber* FindStoredSubscriber(const FileSubscriber& wanted,
   return matches == 1 ? similar : nullptr;
 }
 
+// An export without the permission `manage` has labels in place of the paths in URLs and names.
+void ResolveSubscriberLabels(const push::v1::PushSettings& stored, FileSubscriber* wanted) {
+  const std::string name = wanted->name().empty() ? wanted->url() : wanted->name();
+  for (const FileSubscriber& old : stored.subscribers()) {
+    if (ShownUrl(PublicTargetOf(old), UrlForm::kLabel) != wanted->url() ||
+        ShownUrl(old.name(), UrlForm::kLabel) != name) {
+      continue;
+    }
+    wanted->set_name(old.name());
+    return wanted->set_url(PublicTargetOf(old));
+  }
+}
+
 absl::Status ReadHeadersKey(const YamlNode& headers, const FileSubscriber& old,
                             FileSubscriber* out) {
   RETURN_IF_ERROR(headers.Expect(YamlNode::Kind::kMap));
@@ -95,6 +109,7 @@ absl::Status ReadSubscriberItem(const YamlNode& item, const push::v1::PushSettin
     ASSIGN_OR_RETURN(*out->mutable_url(),
                      keep == nullptr ? ReadSecretValue(*url, std::nullopt) : ReadFileString(*keep));
   }
+  if (keep != nullptr) ResolveSubscriberLabels(stored, out);
   const FileSubscriber* const old = FindStoredSubscriber(*out, stored, *taken);
   std::optional<std::string> kept_url;
   if (old != nullptr) {

@@ -99,7 +99,7 @@ class PushBackups(unittest.TestCase):
         self.assertEqual(self.receiver.requests, [])
 
         # With the waiting subscriber gone, the restored job ends without another request.
-        node.text(f"queue set q --push {self.receiver.url}/now")
+        node.text(f"queue set q --push {self.receiver.url}/now --accept subscriber_removed")
         node.text("resume q")
         wait_until(lambda: node.answer("queue get q")["counts"]["finished"] == 2)
         self.assertEqual(self.receiver.paths(), ["/now"])

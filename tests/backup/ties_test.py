@@ -111,7 +111,7 @@ class Ties(Case):
         self.assertEqual(self.finish(server, "strict", [b"on_success", b"on_end"]).done, 2)
         self.assertEqual(members(server, "plain"),
                          [(b"kicked", "b"), (b"pending", "b"), (b"buried", "b")])
-        self.assertEqual(self.finish(server, "plain", [b"on_end"]).failed, 2)
+        self.assertEqual(self.finish(server, "plain", [b"on_success", b"on_end"]).done, 3)
 
         configure(server, "small", max_jobs=0)
         wait_until(lambda: len(server.jobs("small")) == 2)
@@ -165,8 +165,8 @@ class Ties(Case):
         self.assertEqual(members(new, "gone"), [(b"buried", "")])
         self.assertEqual(self.finish(new, "strict", [b"on_success", b"on_end"]).done, 2)
         self.assertEqual(members(new, "plain"),
-                         [(b"kicked", ""), (b"pending", "b"), (b"buried", "b")])
-        self.assertEqual(self.finish(new, "plain", [b"on_end"]).failed, 1)
+                         [(b"kicked", "b"), (b"pending", "b"), (b"buried", "b")])
+        self.assertEqual(self.finish(new, "plain", [b"on_success", b"on_end"]).done, 3)
 
         self.assertIn("max_bytes were left out (jobs: 2)", self.restore(new, "small", code=1))
         self.assertEqual(members(new, "small"), [(b"fits", ""), (b"waits", "")])

@@ -5,6 +5,7 @@ import unittest
 from typing import Any
 
 from tests.api.cli.apply_case import ApplyCase, sqs
+from tests.harness.ports import ANY_PORT
 
 STRICT = ("--warnings", "error")
 OMITTED = "omitted_setting_reset"
@@ -120,7 +121,7 @@ class PlanTest(GuardCase):
 
 class OriginTest(GuardCase):
     def setUp(self) -> None:
-        self.start(push_allow="only,127.0.0.1")
+        self.start(push_allow="only,127.0.0.1", listen_sqs=ANY_PORT)
 
     def test_file_resets_what_it_has_set(self) -> None:
         hook = {"url": HOOK, "headers": {"Key": "x"}, "match": {"region": "eu"}}

@@ -68,7 +68,7 @@ class ApplyPushTest(ApplyCase):
         self.assertEqual(apply(queues), "no changes\n")
         self.assertIn("update secret https://localhost/...", apply(queues, secret=1))
         self.assertIn("- subscribers[2].url: (secret)", apply(queues, end="x"))
-        self.assertIn("than the file: https://localhost/...", apply(pushing(named), code=1))
+        self.assertIn("change removes https://localhost/...", apply(pushing(named), code=1))
         self.assertIn("removes https://localhost/...", apply(pushing(named), "--prune"))
         self.assertIn("url: https://localhost/...", apply({"q": {}}, "--prune", "--force"))
 

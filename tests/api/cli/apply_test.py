@@ -54,7 +54,9 @@ class ApplyTest(ApplyCase):
 
     def test_keys_mean_the_same_as_the_flags_of_queue_set(self) -> None:
         def options(queue: str) -> Any:
-            return self.node.call("GetQueue", name=queue) | dict.fromkeys(
+            shown = self.node.call("GetQueue", name=queue)
+            shown["labels"].pop("holdfast:applied", None)
+            return shown | dict.fromkeys(
                 ("name", "create_time", "update_time", "revision", "shard"))
 
         self.start()
@@ -72,11 +74,11 @@ class ApplyTest(ApplyCase):
         keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
         self.assertCountEqual(keys, [*flags, "schedules", "groups", "labels", "sqs"])
 
-    def test_stop_with_a_dead_letter_queue_gets_a_warning_when_it_is_set(self) -> None:
+    def test_stop_with_a_dead_letter_queue_needs_no_warning(self) -> None:
         self.start()
         queues = {"q": {"group-failure": "stop", "dead-letter-queue": "dead"}}
-        self.assertIn("no effect on jobs that become dead letters", self.apply(queues).stderr)
         self.assertEqual(self.apply(queues).stderr, "")
+        self.assertEqual(self.exported(), queues)
 
     def test_export_has_every_part_of_a_schedule(self) -> None:
         self.start()
@@ -209,8 +211,9 @@ class ApplyTest(ApplyCase):
 
         # Without the permission monitor, it is the server that refuses.
         token = self.token("t", "inspect:*,manage:*")
+        # This level has no labels, so apply cannot know that it has set max-rate.
         done = self.apply({"a": {}, "b": {"keep-finished": "1d"}}, "--prune", "--force", code=1,
-                          HOLDFAST_TOKEN=token)
+                          HOLDFAST_TOKEN=token, HOLDFAST_ACCEPT="omitted_setting_reset")
         self.assertRegex(done.stderr, "yaml:3: could not create queue b: .*TOO_LOW.*\n.*1 of 3")
         self.assertEqual(self.schedules(), ["a:s"])
 

@@ -12,7 +12,7 @@ from tests.harness.ports import ANY_PORT, HOST
 
 IRON = "/3/projects/my.shop/queues/"
 # These describe one cluster's copy of a queue or a schedule.
-STATE = {"create_time", "update_time", "revision", "version", "next_time"}
+STATE = {"create_time", "update_time", "revision", "version", "next_time", "holdfast:applied"}
 
 
 def post(node: Node, path: str, body: Any = None, method: str = "POST") -> Any:

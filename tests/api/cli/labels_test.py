@@ -30,13 +30,16 @@ class LabelsTest(ApplyCase):
         self.cli("queue", "set", "q", "--label", "team", codes=[2])
         self.cli("queue", "set", "refused", "--label", "k=" + "v" * 4097, codes=[1, 2])
         labels = {"a_b": "007", "a-b": "", "<<": "no", "ü: x": "two\nlines"}
-        self.apply({"q": {"labels": labels}})
+        self.assertIn("lacks labels.b, labels.c, labels.d.",
+                      self.apply({"q": {"labels": labels}}, code=1).stderr)
+        self.apply({"q": {"labels": labels}}, "--accept", "omitted_setting_reset")
         self.assert_matches({"q": {"labels": labels}})
         self.assertEqual(self.exported(), {"q": {"labels": labels | reserved}})
         self.assert_matches(self.cli("export").stdout)
         self.apply({"q": {"labels": {"k": "v" * 4097}}}, code=2)
         self.apply({"q": {}})
-        self.assertEqual(self.ask("queue", "get", "q")["labels"], reserved)
+        self.assertEqual(self.ask("queue", "get", "q")["labels"],
+                         reserved | {"holdfast:applied": ""})
 
     def test_a_full_pool_is_named_and_stays_full_after_a_restart(self) -> None:
         node = start_node(self, shards=1)

@@ -35,7 +35,8 @@ class OverridesTest(ApplyCase):
                 ("set q a --burst 3", {"max_reserved": 20, "max_rate": RATE | {"burst": 3}}),
                 ("set q a --max-reserved inherit --max-rate 9/s",
                  {"max_rate": RATE | {"jobs": 9, "burst": 3}}),
-                ("set q a --max-reserved none --max-rate 0", {"max_reserved": 0, "max_rate": none}),
+                ("set q a --max-reserved none --max-rate 0 --accept zero_is_unlimited",
+                 {"max_reserved": 0, "max_rate": none}),
                 ("pause q a", {"max_reserved": 0, "max_rate": none, "paused": True}),
                 ("set q a --max-rate Inherit", {"max_reserved": 0, "paused": True}),
                 ("reset q a", {"paused": True})):
@@ -149,16 +150,17 @@ class OverridesTest(ApplyCase):
         names = ["42", "007", "true", "null", "~", "1e3", "a.b", "a_b", "a-b", "x-1", "ö: #"]
         text = "queues:\n  q:\n    groups:\n" + "".join(
             f"      {name if ':' not in name else repr(name)}: "
-            f"{{max_reserved: {number}, max_rate: 50/s}}\n" for number, name in enumerate(names))
+            f"{{max_reserved: {number}, max_rate: 50/s}}\n" for number, name in enumerate(names, 1))
         self.assertIn("create overrides of group 007 of queue q\n  + max-rate: 50/s\n",
                       self.apply(text).stdout)
         self.assertEqual(self.stored(), {name: {"max_reserved": number, "max_rate": RATE}
-                                         for number, name in enumerate(names)})
+                                         for number, name in enumerate(names, 1)})
         self.group("set q 42 --max-rate 10/30s --burst 4")
         self.group("set q 007 --max-rate none")
         for flags in (), ("--format", "json"):
             self.assert_matches(self.cli("export", *flags).stdout)
-        self.assertIn("2 changes made", self.apply(text).stdout)
+        self.assertIn("2 changes made",
+                      self.apply(text, "--accept", "omitted_setting_reset").stdout)
         self.assert_matches(text)
 
         for groups, cause in (({"a": {"burst": 2}}, "5: burst: needs max-rate"),
@@ -186,7 +188,7 @@ class OverridesTest(ApplyCase):
         self.assertEqual(self.stored(), {"a": {"paused": True}, "c": {"paused": True}})
 
     def test_more_groups_than_a_page_are_applied_exported_and_pruned(self) -> None:
-        groups = {f"t{number:04}": {"max-reserved": number} for number in range(1050)}
+        groups = {f"t{number:04}": {"max-reserved": number + 1} for number in range(1050)}
         changes = self.ask("apply", "-f", "-", stdin=str({"queues": grouped(groups)}))["changes"]
         self.assertEqual([each.get("name") for each in changes], [None, *groups])
         self.assertEqual(self.exported(), grouped(groups))

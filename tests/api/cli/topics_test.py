@@ -133,9 +133,9 @@ class TopicsTest(ApplyCase):
         self.assert_matches(pushing())
         self.assertEqual(self.apply(pushing(timeout="3s"), "--prune").stdout,
                          "update push of queue q\n  + timeout: 3s\n1 change made\n")
-        self.assertIn("than the file: billing. ",
+        self.assertIn("removes billing. To delete them, add --prune",
                       self.apply(pushing(subscribers=[]), code=1).stderr)
-        plan = self.apply(pushing(subscribers=[{"queue": "audit"}]), "--dry-run")
+        plan = self.apply(pushing(subscribers=[{"queue": "audit"}]), "--dry-run", "--prune")
         self.assertIn("  - subscribers[0].queue: billing\n", plan.stdout)
         self.assertIn("removes billing", plan.stderr)
         self.assertEqual(self.filters(), {"billing": PAID})

@@ -24,7 +24,7 @@ class SchedulesTest(WarningCase):
 
     def assert_guarded(self, code: str, method: str, **fields: Any) -> str:
         status, error = self.post(method, **fields)
-        self.assertEqual(status, 400, error)
+        self.assertEqual(status, 409, error)
         self.assertIn(f"[{code}]", error["message"])
         return str(error["message"])
 
@@ -134,7 +134,7 @@ class SchedulesTest(WarningCase):
         self.enqueue()
         self.quiet(PUT, **schedule())
         run = {"queue": "q", "name": "s", "request_id": "once"}
-        self.assertEqual(self.post(RUN, **run)[0], 429)
+        self.assertEqual(self.post(RUN, **run)[0], 507)
         self.set_queue(max_jobs=9)
         self.assertEqual(self.quiet(RUN, **run), self.quiet(RUN, **run))
         self.assertEqual(self.node.answer("queue get q")["counts"]["ready"], 2)
