@@ -46,7 +46,8 @@ def _use(node: Node, subscriber: str) -> None:
     node.cli("queue", "set", "pushed", "--push", subscriber)
     node.cli("enqueue", "pushed", "job")
     node.cli("queue", "set", "mail", "--max-jobs", 2)
-    node.cli("enqueue", "mail", "job", "--group", "anna", "--count", 3, codes=[1])
+    node.cli("enqueue", "mail", "job", "--group", "anna", "--count", 2)
+    node.cli("enqueue", "mail", "job", codes=[1])
     node.cli("work", "mail", "--max-jobs", 1, "--", "true")
 
 
