@@ -83,7 +83,8 @@ class Batches(BatchContract):
     def test_repeats_and_refused_jobs_do_not_count(self) -> None:
         self.set_queue(max_jobs=2)
         request = {"queue": self.queue, "batch": self.spec(close=True), "request_id": "r",
-                   "jobs": [{"dedup_key": "k"}, {"dedup_key": "k"}, {}, {}]}
+                   "jobs": [{"dedup_key": "k"}, {"dedup_key": "k"}, {}, {}],
+                   "per_job_results": True}
         for replayed in (False, True):
             answer = self.call("Enqueue", **request)
             self.assertEqual((answer.replayed, answer.batch_state), (replayed, OPEN))
@@ -93,12 +94,13 @@ class Batches(BatchContract):
         self.assertEqual([self.call("Enqueue", **request).batch_state for _ in range(2)],
                          [CLOSED] * 2)
 
-    @promise("Batch.failed", "buried, expired or became dead letters. A later kick does not change")
+    @promise("Batch.failed", "buried, expired or became dead letters.")
     @promise("Batch.cancelled", "deleted by id, replaced, moved or purged")
     @promise("BatchSpec.on_end", "whatever became of its jobs")
     def test_each_job_counts_once_however_it_ends(self) -> None:
-        self.set_queue(dead_letter_queue=f"{self.queue}.dead", retry_policy={"max_attempts": 2},
-                       expiry_action=v1.EXPIRY_ACTION_DELETE)
+        self.set_queue(dead_letter_queue=f"{self.queue}.dead",
+                       expiry_action=v1.EXPIRY_ACTION_DELETE,
+                       retry_policy={"max_attempts": 2, "backoff_min": span(0)})
         self.fill({})
         (job,) = self.reserve()
         self.settle("Bury", job.lease)
@@ -109,18 +111,19 @@ class Batches(BatchContract):
         self.fill({})
         self.reserve(lease=span(0.001))
         (job,) = self.reserve()
-        self.assertEqual(counts_of(self.batch()), {"pending": 1, "failed": 1})
+        self.assertEqual(counts_of(self.batch()), {"pending": 1, "done": 1})
         self.settle("Release", job.lease, mode=v1.RELEASE_MODE_FAIL)
         self.assertEqual(self.arrived(1, f"{self.queue}.dead")[0].batch, "")
         self.fill({"ttl": span(0.001)})
-        self.eventually(lambda: self.batch().failed == 3)
+        self.eventually(lambda: self.batch().failed == 2)
         key = {"dedup_key": "k", "dedup_scope": v1.DEDUP_SCOPE_WAITING}
         deleted, *_ = self.fill({}, key, {}, {"delay": span(LONG_S)}, close=True, state=CLOSED)
         self.call("DeleteJobs", job_ids=[deleted])
         self.enqueue(on_repeat=v1.ON_REPEAT_REPLACE, **key)
-        self.assertEqual(counts_of(self.batch()), {"pending": 2, "failed": 3, "cancelled": 2})
+        self.assertEqual(counts_of(self.batch()),
+                         {"pending": 2, "done": 1, "failed": 2, "cancelled": 2})
         self.call("PurgeQueue", queue=self.queue)
-        self.assert_end(b"end", failed=3, cancelled=4)
+        self.assert_end(b"end", done=1, failed=2, cancelled=4)
 
     @promise("FollowUp.join_batch", "even if that batch is closed")
     @promise("FollowUp.join_batch", "Then `queue` must be that job's queue.")
@@ -154,6 +157,9 @@ class Batches(BatchContract):
                 self.assertTrue(
                     self.call("CancelBatch", queue=self.queue, name="b").cancel_requested)
             self.assertEqual(stream.until_parts("cancelled", 1)[0].reason, v1.CANCEL_REASON_DELETED)
+            # The running job keeps its group until its worker settles it.
+            self.reserve_none()
+            self.call("Release", leases=[stream.parts("jobs")[0].lease])
         self.assertTrue(self.assert_end(b"end", cancelled=3).cancel_requested)
         self.take([other])
 
@@ -171,12 +177,12 @@ class Batches(BatchContract):
         self.assertEqual(counts_of(self.batch("kept")), {"failed": 1})
 
     @promise("CancelBatch", "deletes its pending jobs in the background")
-    @promise("Batch.failed", "A later kick does not change this")
+    @promise("BatchSpec.strict", "a cancel spares its buried and adopted jobs")
     def test_a_cancel_reaches_kicked_jobs_and_spares_buried_ones(self) -> None:
         kicked, buried = self.fill({"buried": True}, {"buried": True})
         self.call("KickJobs", job_ids=[kicked])
         self.call("CancelBatch", queue=self.queue, name="b")
-        self.assert_end(b"end", failed=2)
+        self.assert_end(b"end", failed=1, cancelled=1)
         self.assertEqual((self.counts().ready, self.listed(v1.JOB_STATE_BURIED)), (0, [buried]))
 
     @promise("JobFilter.batch", "The job has this Job.batch. 0..200 bytes.")

@@ -214,8 +214,9 @@ class Children(ChildContract):
         parent = self.parent("a", "b")
         first = self.arrived(2)
         (sleeper,) = self.enqueue(delay=span(3650 * 86_400))
-        self.assertEqual(self.call("Kick", queue=self.queue, max_jobs=9).kicked_jobs, 1)
-        self.assertEqual(self.call("Kick", queue=self.queue, max_jobs=5000).kicked_jobs, 0)
+        delayed = {"queue": self.queue, "from": v1.KICK_FROM_DELAYED}
+        self.assertEqual(self.call("Kick", max_jobs=9, **delayed).kicked_jobs, 1)
+        self.assertEqual(self.call("Kick", max_jobs=5000, **delayed).kicked_jobs, 0)
         self.assertEqual(self.reserve()[0].id, sleeper)
         self.assert_done(self.call("KickJobs", job_ids=[parent]).results, 1)
         (job,) = self.reserve()

@@ -104,9 +104,10 @@ class Contract(unittest.TestCase):
     def setUp(self) -> None:
         self.queue = f"{self.id().rpartition('.')[2][:150]}-{next(_names)}"
 
-    def call(self, method: str, **fields: Any) -> Any:
-        """Calls a unary method of one of the nodes, and returns its answer."""
-        return self.nodes.method(method)(getattr(v1, method + "Request")(**fields), timeout=CALL_S)
+    def call(self, method: str, accept: str = "", **fields: Any) -> Any:
+        """Calls a unary method of one of the nodes, and returns its answer. `accept`: a guard."""
+        return self.nodes.method(method)(getattr(v1, method + "Request")(**fields), timeout=CALL_S,
+                                         metadata=[("holdfast-accept", accept)] if accept else None)
 
     def refusal(self, method: str, **fields: Any) -> Refusal:
         """Calls a method that must fail, and returns how it did."""

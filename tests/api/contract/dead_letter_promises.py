@@ -85,7 +85,7 @@ class DeadLetters(OutboxContract):
 
     @promise("Queue.dead_letter_queue", "gets the jobs whose attempts are exhausted")
     def test_a_waiting_letter_frees_its_group_and_outlasts_its_queue(self) -> None:
-        self.set_queue(group_max_reserved=1, group_failure=v1.GROUP_FAILURE_STOP)
+        self.set_queue(group_max_reserved=1, group_failure=v1.GROUP_FAILURE_WAIT)
         self.set_target(max_jobs=1)
         self.enqueue(queue=self.target)
         ids = self.add("aa")

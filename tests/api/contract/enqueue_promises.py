@@ -155,6 +155,7 @@ class Messages(Contract):
     def test_ids_of_results(self) -> None:
         self.set_queue(max_jobs=1)
         jobs = [v1.JobSpec(dedup_key="a")] * 2 + [v1.JobSpec()]
-        first, same, refused = self.call("Enqueue", queue=self.queue, jobs=jobs).results
+        first, same, refused = self.call("Enqueue", queue=self.queue, jobs=jobs,
+                                         per_job_results=True).results
         self.assertGreater(first.job_id, 0)
         self.assertEqual((same.job_id, refused.job_id), (first.job_id, 0))

@@ -11,7 +11,8 @@ class Caps(GroupContract):
     def attempt(self, groups: str, method: str = "Enqueue", **fields: Any) -> str:
         """Sends a job for each letter. Returns the letters, with "." for each that is rejected."""
         jobs = [v1.JobSpec(group=group.strip("-")) for group in groups]
-        results = self.call(method, queue=self.queue, jobs=jobs, **fields).results
+        results = self.call(method, queue=self.queue, jobs=jobs, per_job_results=True,
+                            **fields).results
         for group, result in zip(groups, results, strict=True):
             if result.HasField("error"):
                 self.assert_full(Refusal.of(result.error), group)
@@ -64,8 +65,8 @@ class Caps(GroupContract):
         self.assertEqual(self.add("a", **keyed), self.add("a", **keyed))
         self.add("a", **replace)
         self.add("b")
-        (moved,) = self.call("Enqueue", queue=self.queue, jobs=[{"group": "b", **replace}]).results
-        self.assert_full(Refusal.of(moved.error), "b")
+        moved = self.refusal("Enqueue", queue=self.queue, jobs=[{"group": "b", **replace}])
+        self.assert_full(moved, "b")
         self.assertEqual([group.ready for group in self.groups()], [1, 1])
 
     @promise("EnqueueRequest.request_sequence", "it refuses the later jobs of that group")

@@ -49,8 +49,8 @@ class GroupCrossings(GroupContract):
     def test_kick_and_cancel_free_the_group(self) -> None:
         first, second = self.stop_group()
         self.call("Kick", queue=self.queue, max_jobs=5)
-        self.take([first])
-        self.call("DeleteJobs", job_ids=[first], cancel_reserved=True)
+        self.settle("Bury", *self.take([first]))
+        self.call("DeleteJobs", job_ids=[first])
         self.settle("Delete", *self.take([second]))
         self.assertEqual((self.groups(), self.counts().groups), ([], 0))
 
@@ -101,7 +101,8 @@ class GroupCrossings(GroupContract):
     def test_refused_and_repeated_jobs_make_no_group(self) -> None:
         self.set_queue(max_jobs=1)
         jobs = [{"group": "a", "dedup_key": "k"}, {"group": "b", "dedup_key": "k"}, {"group": "c"}]
-        _, repeated, refused = self.call("Enqueue", queue=self.queue, jobs=jobs).results
+        _, repeated, refused = self.call("Enqueue", queue=self.queue, jobs=jobs,
+                                         per_job_results=True).results
         self.assertTrue(repeated.deduplicated)
         self.assert_item(refused, "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
         self.assertEqual([group.name for group in self.groups()], ["a"])

@@ -10,7 +10,7 @@ from tests.api.contract.stubs import v1
 class Overrides(GroupContract):
     def override(self, group: str, *paths: str, **overrides: Any) -> Any:
         return self.call("UpdateGroup", queue=self.queue, group=group, overrides=overrides,
-                         update_mask={"paths": paths})
+                         update_mask={"paths": paths}, accept="group_limit_breaks_order")
 
     def overridden(self) -> tuple[int, int]:
         counts = self.counts()

@@ -41,7 +41,7 @@ class HistoryCrossings(HistoryContract):
 
     @promise("Queue.max_reserved", "like a semaphore")
     def test_a_record_takes_no_place_among_the_reserved_jobs(self) -> None:
-        self.set_queue(max_reserved=1)
+        self.set_queue(max_reserved=1, cancel_mode=v1.CANCEL_MODE_NOW)
         first = self.finish()
         copies = [self.rerun(first) for _ in range(2)]
         self.assertEqual(self.reserve()[0].id, copies[0])

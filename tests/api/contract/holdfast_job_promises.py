@@ -294,8 +294,10 @@ class Kicking(Contract):
     def test_delayed_jobs_are_kicked_if_none_is_buried(self) -> None:
         self.bury(1)
         self.enqueue(delay=span(LONG_S))
+        either = {"from": v1.KICK_FROM_BURIED_ELSE_DELAYED}
         for delayed in (1, 0):
-            self.assertEqual(self.call("Kick", queue=self.queue, max_jobs=9).kicked_jobs, 1)
+            self.assertEqual(
+                self.call("Kick", queue=self.queue, max_jobs=9, **either).kicked_jobs, 1)
             self.assertEqual(self.counts().delayed, delayed)
 
     @promise("KickRequest.max_jobs", "1..1000000. Required.")

@@ -39,7 +39,9 @@ class Errors(Contract):
     @promise("QUEUE_FULL_JOBS", "after the delay in google.rpc.RetryInfo or later")
     def test_a_full_queue_says_when_to_try_again(self) -> None:
         self.set_queue(max_jobs=1)
-        result = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()] * 2).results[1]
+        result = self.call("Enqueue", queue=self.queue, jobs=[{}] * 2,
+                           per_job_results=True).results[1]
+        self.assertGreater(self.refusal("Enqueue", queue=self.queue, jobs=[{}]).retry_s or 0, 0)
         self.assertGreater(Refusal.of(result.error).retry_s or 0, 0)
 
     @promise("holdfast.proto", "Any other call for many jobs succeeds as a call")

@@ -74,7 +74,9 @@ class Specs(Contract):
     )
     def test_ttl(self) -> None:
         self.assert_bounds("ttl", [span(3650 * DAY_S)], [span(0.000999), span(3650 * DAY_S + 1e-6)])
-        jobs = self.enqueue(ttl=span(0.001)) + self.enqueue(ttl=span(0.001), delay=span(LONG_S))
+        specs = [{"ttl": span(0.001), "delay": span(delay)} for delay in (0, LONG_S)]
+        results = self.call("Enqueue", "delay_beyond_ttl", queue=self.queue, jobs=specs).results
+        jobs = [result.job_id for result in results]
         self.eventually(lambda: self.listed(v1.JOB_STATE_BURIED) == jobs)
         for job_id in jobs:
             self.assertEqual(self.peek(job_id).buried_reason, v1.BURIED_REASON_EXPIRED)

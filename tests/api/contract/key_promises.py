@@ -71,6 +71,7 @@ class Keys(HistoryContract):
         lease = self.lease(**UNIQUE)
         self.assertEqual(self.find().id, lease.job_id)
         self.settle("Bury", lease)
+        self.assertEqual(self.cancel().job_id, lease.job_id)
         self.assert_unknown()
         (job_id,) = self.enqueue(dedup_key="k", dedup_window=span(0.000001),
                                  dedup_scope=v1.DEDUP_SCOPE_WINDOW)

@@ -35,7 +35,8 @@ class Limits(OutboxContract):
         self.complete(*[follow_up(self.target, bytes(60))] * 3,
                       lease=self.reserve(queues=[self.target])[0].lease)
         self.assertEqual([job.body for job in self.arrived(3)], [bytes(60)] * 3)
-        (refused,) = self.call("Enqueue", queue=self.target, jobs=[{}]).results
+        (refused,) = self.call("Enqueue", queue=self.target, jobs=[{}],
+                               per_job_results=True).results
         self.assert_item(refused, "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
 
         self.set_queue(dead_letter_queue=self.target)
@@ -55,7 +56,8 @@ class Limits(OutboxContract):
     def test_an_oversized_job_arrives_buried_and_blocks_nobody(self) -> None:
         self.set_target(max_bytes=100)
         large = {"body": bytes(500)}
-        (refused,) = self.call("Enqueue", queue=self.target, jobs=[large]).results
+        (refused,) = self.call("Enqueue", queue=self.target, jobs=[large],
+                               per_job_results=True).results
         self.assert_item(refused, "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
         self.complete(follow_up(self.target, **large), follow_up(self.target, b"later"))
         self.assertEqual(self.arrived(1)[0].body, b"later")

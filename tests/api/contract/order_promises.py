@@ -9,7 +9,8 @@ from tests.api.contract.stubs import v1
 class Yielding(Contract):
     def release_next(self) -> int:
         (job,) = self.reserve()
-        self.assert_done(self.call("Release", leases=[job.lease]).results, 1)
+        results = self.call("Release", leases=[job.lease], mode=v1.RELEASE_MODE_RETURN).results
+        self.assert_done(results, 1)
         return int(job.id)
 
     def pages(self, **fields: Any) -> list[int]:

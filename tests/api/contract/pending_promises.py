@@ -84,8 +84,8 @@ class Pending(Contract):
     def test_a_cap_applies_to_the_enqueue_and_not_to_the_release(self) -> None:
         self.set_queue(max_jobs=1)
         job = self.add()
-        self.assert_item(self.call("EnqueuePending", queue=self.queue, jobs=[{}]).results[0],
-                         "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
+        self.assert_refused(self.refusal("EnqueuePending", queue=self.queue, jobs=[{}]),
+                            "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
         self.assert_done([self.end(job, RELEASE)], 1)
 
     @promise("PENDING_ACTION_RELEASE", "goes behind the ready jobs of its group")

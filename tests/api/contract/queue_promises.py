@@ -150,7 +150,7 @@ class Retries(Contract):
         "What happens when a job fails: a Release with RELEASE_MODE_FAIL, or an expired lease.",
     )
     def test_a_job_is_buried_after_its_last_attempt(self) -> None:
-        self.set_queue(retry_policy=v1.RetryPolicy(max_attempts=2))
+        self.set_queue(retry_policy=v1.RetryPolicy(max_attempts=2, backoff_min=span(0)))
         job_id = self.enqueue()[0]
         self.assertEqual(self.fail_next().state, v1.JOB_STATE_READY)
         self.reserve(lease=span(0.001))
@@ -178,9 +178,9 @@ class Retries(Contract):
         "Queue.retry_policy", "A policy that is set counts even if it has no limit and no wait."
     )
     @promise("Queue.retry_policy_is_default", "so that an answer can be sent back")
-    def test_an_empty_policy_is_a_policy(self) -> None:
+    def test_a_policy_without_a_limit_and_a_wait_counts(self) -> None:
         self.enqueue()
-        self.assertFalse(self.set_queue(retry_policy=v1.RetryPolicy()).retry_policy_is_default)
+        self.assertFalse(self.set_queue(retry_policy={"backoff_min": {}}).retry_policy_is_default)
         for _ in range(30):
             self.assertEqual(self.fail_next().state, v1.JOB_STATE_READY)
         mask = {"paths": ["retry_policy"]}

@@ -112,8 +112,9 @@ class Steps(child_promises.ChildContract):
         self.assertEqual((asleep.state, asleep.HasField("suspend_time"), self.counts().suspended,
                           self.steps(job.id)[0].delay),
                          (v1.JOB_STATE_DELAYED, False, 0, span(LONG_S)))
+        delayed = {"queue": self.queue, "from": v1.KICK_FROM_DELAYED}
         for is_asked, counts in (False, (0, 1)), (True, (1, 0)):
-            kick = self.call("Kick", queue=self.queue, max_jobs=1, include_sleeping=is_asked)
+            kick = self.call("Kick", max_jobs=1, include_sleeping=is_asked, **delayed)
             self.assertEqual((kick.kicked_jobs, kick.skipped_sleeping), counts)
         self.assertEqual(self.resumed(job.id).attempts, 1)
 

@@ -109,7 +109,8 @@ class Wakes(child_promises.ChildContract):
     def test_only_a_kick_by_id_wakes_a_job_before_its_timer(self) -> None:
         job = self.running()
         self.suspend(job, "a", wait={}, steps=[timer("t", delay=span(LONG_S))])
-        kick = self.call("Kick", queue=self.queue, max_jobs=9, include_sleeping=True)
+        delayed = {"queue": self.queue, "from": v1.KICK_FROM_DELAYED}
+        kick = self.call("Kick", max_jobs=9, include_sleeping=True, **delayed)
         self.assertEqual((kick.kicked_jobs, kick.skipped_sleeping), (0, 1))
         self.call("KickJobs", job_ids=[job.id])
         job = self.woken()

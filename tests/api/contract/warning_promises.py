@@ -60,8 +60,7 @@ class Producers(WarningCase):
         call = {"queue": self.queue, "jobs": [{}, {"delay": span(2 * LONG_S)}], "request_id": "a"}
         self.assert_rejection(self.refusal("Enqueue", **call), "delay_beyond_ttl")
         self.assertEqual(self.counts().total_enqueued, 1)
-        response = self.nodes.method("Enqueue")(v1.EnqueueRequest(**call), timeout=CALL_S,
-                                                metadata=[("holdfast-accept", "delay_beyond_ttl")])
+        response = self.call("Enqueue", accept="delay_beyond_ttl", **call)
         self.assert_done(response.results, 2)
         self.assertEqual(codes(response.warnings), [])
 
