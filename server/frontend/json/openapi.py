@@ -75,7 +75,9 @@ WARNING_SETTINGS: list[Json] = [
      "schema": {"type": "string", "enum": ["warn", "error"], "default": "warn"},
      "description": "With `error`, a call that would get a warning fails and changes nothing."},
     {"name": "silence_warnings", "in": "query", "schema": {"type": "string"},
-     "description": "Codes that are neither returned nor rejected, separated by commas."}]
+     "description": "Codes that are neither returned nor rejected, separated by commas."},
+    {"name": "accept", "in": "query", "schema": {"type": "string"},
+     "description": "Guards that must not stop the call, separated by commas."}]
 
 
 def read_protos(files: list[str]) -> descriptor_pb2.FileDescriptorSet:

@@ -64,7 +64,7 @@ class Options(Contract):
         self.assert_bounds("max_jobs", [MAX, 3], [MAX + 1])
         self.bury(1)
         self.enqueue(delay=span(LONG_S))
-        results = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()] * 2).results
+        results = self.call("Enqueue", queue=self.queue, jobs=[{}] * 2, per_job_results=True).results
         self.assert_done(results[:1], 1)
         self.assert_item(results[1], "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
         self.call("DeleteJobs", job_ids=[results[0].job_id])
@@ -77,8 +77,8 @@ class Options(Contract):
         size = self.peek(self.enqueue(bytes(1000))[0]).payload_bytes
         self.assert_bounds("max_bytes", [MAX, 2 * size], [MAX + 1])
         self.enqueue(bytes(1000))
-        result = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()]).results[0]
-        self.assert_item(result, "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
+        self.assert_refused(self.refusal("Enqueue", queue=self.queue, jobs=[{}]),
+                            "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
 
     @promise(
         "Queue.max_reserved",
