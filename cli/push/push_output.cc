@@ -53,7 +53,7 @@ void AppendPushActivityLines(std::string* out, const CliContext& context, const 
                               activity.paced() ? " (--push-pace fixed would allow more)" : ""));
   if (activity.unfinished_responses() > 0) {
     AppendPushLine(out, "  unfinished responses",
-                   absl::StrCat(activity.unfinished_responses(), ", which count as delivered"));
+                   absl::StrCat(activity.unfinished_responses(), ", which count as failures"));
   }
   if (activity.has_hold_end_time()) {
     AppendPushLine(

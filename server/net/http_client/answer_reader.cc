@@ -72,12 +72,12 @@ void PushAnswerReader::AddBody(std::string_view bytes) {
 PushAnswer PushAnswerReader::Take(std::optional<std::string> failure, absl::Time now) {
   if (!flaw_.empty()) failure = std::move(flaw_);
   if (status_code() == 0) return {.text = failure.value_or("the answer has no status")};
-  if (failure.has_value() && status_code() / 100 == 2 && head_.has_framing) {
+  if (failure.has_value() && status_code() / 100 == 2) {
     return {.text = absl::StrCat("the response with status ", status_code(),
-                                 " did not end: ", *failure)};
+                                 " did not end: ", *failure),
+            .was_reset = !head_.has_framing};
   }
   answer_.is_cut |= failure.has_value();
-  answer_.was_reset = failure.has_value() && status_code() / 100 == 2;
   answer_.is_json = IsJsonMediaType(head_.content_type);
   if (const std::string& to = head_.location; status_code() / 100 == 3 && !to.empty()) {
     // The query may have a secret.

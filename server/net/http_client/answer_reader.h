@@ -1,7 +1,7 @@
 // Collects what matters of a response, from the lines and the body that libcurl has parsed.
 //
-// A 2xx counts only once it has ended, unless it has neither chunks nor a stated length. Any other
-// status counts as soon as its head is complete.
+// A 2xx counts only once it has ended. Without chunks or a stated length, it ends when the receiver
+// closes the connection. Any other status counts as soon as its head is complete.
 //
 // Bounds: kHeadBytesMax and kHeadLinesMax for all heads and trailers together. It keeps the first
 // bytes of the body, and discards the rest.

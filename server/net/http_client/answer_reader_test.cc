@@ -23,17 +23,20 @@ void AddHead(uint32_t status, const std::vector<std::string>& fields, PushAnswer
   ASSERT_TRUE(reader->AddHeadLine("\n", status));
 }
 
-TEST(PushAnswerReader, UnfinishedSuccessCountsOnlyWithoutFraming) {
+TEST(PushAnswerReader, UnfinishedSuccessIsAFailure) {
   const struct {
     uint32_t status;
     const char* field;
     const char* expected;
-  } cases[] = {{200, "content-length: 3", "0 the response with status 200 did not end: timeout"},
-               {202, "Transfer-Encoding: gzip, Chunked",
-                "0 the response with status 202 did not end: timeout"},
-               {200, "Transfer-Encoding: identity", "200 ab"},
-               {200, "Content-Length : 3", "200 ab"},
-               {500, "Content-Length: 3", "500 ab"}};
+    bool was_reset = false;
+  } cases[] = {
+      {200, "content-length: 3", "0 the response with status 200 did not end: timeout"},
+      {202, "Transfer-Encoding: gzip, Chunked",
+       "0 the response with status 202 did not end: timeout"},
+      {200, "Transfer-Encoding: identity", "0 the response with status 200 did not end: timeout",
+       true},
+      {200, "Content-Length : 3", "0 the response with status 200 did not end: timeout", true},
+      {500, "Content-Length: 3", "500 ab"}};
   for (const auto& each : cases) {
     PushAnswerReader reader(4);
     AddHead(103, {"Content-Length: 1", "Retry-After: 1"}, &reader);
@@ -42,7 +45,7 @@ TEST(PushAnswerReader, UnfinishedSuccessCountsOnlyWithoutFraming) {
     const PushAnswer answer = reader.Take("timeout", kReadAt);
     EXPECT_EQ(absl::StrCat(answer.status_code, " ", answer.text), each.expected);
     EXPECT_EQ(answer.is_cut, answer.status_code != 0) << each.field;
-    EXPECT_EQ(answer.was_reset, answer.status_code / 100 == 2) << each.field;
+    EXPECT_EQ(answer.was_reset, each.was_reset) << each.field;
     EXPECT_FALSE(answer.retry_after.has_value());
   }
 }

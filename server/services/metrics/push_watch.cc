@@ -242,10 +242,10 @@ void PushWatch::JudgeCounters(const Subject& queue, MonotonicTime now) {
     const auto worst = std::ranges::max_element(queue.subscribers, {}, &SubscriberView::unfinished);
     sample.push_problems.push_back(
         {ProblemKind::kSubscriberUnfinished,
-         absl::StrCat(SubscriberOfQueueText(worst->name, sample), " did not finish ",
-                      worst->unfinished,
-                      " of its 2xx responses. Such jobs count as delivered, so check whether it "
-                      "crashed. With a Content-Length, a response that breaks off is retried")});
+         absl::StrCat(
+             SubscriberOfQueueText(worst->name, sample), " did not finish ", worst->unfinished,
+             " of its 2xx responses. Such jobs are sent again. Unless it crashed, it must "
+             "read the whole request, and send a Content-Length or close the connection")});
   }
   const uint64_t unmatched = queue.view->unmatched;
   if (queue.watched->unmatched.Follow(unmatched, now)) {

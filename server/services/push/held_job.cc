@@ -62,7 +62,7 @@ HeldJob::HeldJob(TakenJob taken, std::shared_ptr<const PushRoute> route)
       former_(FormerRecipients(taken.statuses, *route_->settings)),
       statuses_(AlignStatuses(taken.statuses, *route_->settings, job_)),
       errands_(route_->lines.size(), Errand::kNone) {
-  ApplyPushReceipt(route_->queue, payload_.bytes, &statuses_);
+  ApplyPushReceipt(route_->queue, *route_->settings, payload_.bytes, &statuses_);
   ApplyPushFilters(*route_->settings, payload_.bytes, &statuses_);
 }
 
@@ -277,9 +277,7 @@ void HeldJob::EndRequest(size_t place, PushAnswer answer, LogDuration rest, cons
   result_kind_ = WantsResult(job_, at) ? ResultKindOfAnswer(answer) : ResultKind::kNone;
   result_.clear();
   if (result_kind_ == ResultKind::kLost) {
-    result_ = answer.text.size() < kResultBytesMax
-                  ? "the receiver's answer did not end"
-                  : "the receiver's answer was too long to be kept";
+    result_ = "the receiver's answer was too long to be kept";
   } else if (result_kind_ != ResultKind::kNone) {
     result_ = std::move(answer.text);
   }

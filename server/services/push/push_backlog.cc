@@ -154,7 +154,8 @@ class BacklogCensus : public std::enable_shared_from_this<BacklogCensus> {
   void CountJob(const JobView& view, LogTime now, PageTally* page) {
     if (IsScheduledForLater(view.job)) return;
     PushStatuses statuses = AlignStatuses(StoredStatusesOf(view), settings_, view.job);
-    if (!view.payload.bytes.empty()) ApplyPushReceipt(queue_.name, view.payload.bytes, &statuses);
+    if (!view.payload.bytes.empty())
+      ApplyPushReceipt(queue_.name, settings_, view.payload.bytes, &statuses);
     ApplyPushFilters(settings_, view.payload.bytes, &statuses);
     if (settings_.mode == PushMode::kUnicast &&
         std::ranges::count(statuses.subscribers, SubscriberState::kAccepted,

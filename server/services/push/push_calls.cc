@@ -64,7 +64,8 @@ void ApplyPayloadToReport(Engine* engine, PushReport report,
     // A job that has ended meanwhile is reported as it was.
     if (!read.jobs.empty()) {
       PushStatuses statuses = {.subscribers = std::move(report.statuses)};
-      ApplyPushReceipt(read.jobs.front().queue, read.jobs.front().payload.bytes, &statuses);
+      ApplyPushReceipt(read.jobs.front().queue, report.settings, read.jobs.front().payload.bytes,
+                       &statuses);
       ApplyPushFilters(report.settings, read.jobs.front().payload.bytes, &statuses);
       report.statuses = std::move(statuses.subscribers);
     }

@@ -140,6 +140,12 @@ PushStep StepAfterAck(const PushCase& push, const PushStatuses& statuses) {
   return verdict == PushVerdict::kFailed && is_awaited ? PushStep::kRetry : PushStep::kNote;
 }
 
+// Its default name. Empty if a subscriber has that now.
+std::string FormerNameOfSubscriber(const PushSubscriber& subscriber, const PushSettings& settings) {
+  const std::string name = DefaultNameOfSubscriber(subscriber);
+  return std::ranges::count(settings.subscribers, name, &PushSubscriber::name) == 0 ? name : "";
+}
+
 // nullptr: the job does not know the subscriber. One that has only got a name keeps the jobs that
 // it has received under its default name.
 const SubscriberStatus* FindStoredStatus(const PushSubscriber& subscriber,
@@ -150,13 +156,8 @@ const SubscriberStatus* FindStoredStatus(const PushSubscriber& subscriber,
   };
   const SubscriberStatus* const own = find(subscriber.name);
   if (own != nullptr || stored.subscribers.empty()) return own;
-  const std::string name =
-      subscriber.url.empty() ? subscriber.queue : DefaultNameOfUrl(subscriber.url);
-  const SubscriberStatus* const unnamed = find(name);
-  const bool is_renamed =
-      unnamed != nullptr && unnamed->state == SubscriberState::kDone &&
-      std::ranges::count(settings.subscribers, name, &PushSubscriber::name) == 0;
-  return is_renamed ? unnamed : nullptr;
+  const SubscriberStatus* const unnamed = find(FormerNameOfSubscriber(subscriber, settings));
+  return unnamed != nullptr && unnamed->state == SubscriberState::kDone ? unnamed : nullptr;
 }
 
 }  // namespace
@@ -176,6 +177,10 @@ std::string ReasonOfPushFailure(uint32_t status_code, std::string_view text) {
   std::string excerpt = PushExcerpt(text, kStatusMessageBytesMax);
   if (status_code == 0) return excerpt;
   return absl::StrCat("HTTP ", status_code, excerpt.empty() ? "" : ": ", excerpt);
+}
+
+std::string DefaultNameOfSubscriber(const PushSubscriber& subscriber) {
+  return subscriber.url.empty() ? subscriber.queue : DefaultNameOfUrl(subscriber.url);
 }
 
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
@@ -201,13 +206,18 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
   return aligned;
 }
 
-void ApplyPushReceipt(std::string_view queue, std::string_view payload, PushStatuses* statuses) {
+void ApplyPushReceipt(std::string_view queue, const PushSettings& settings,
+                      std::string_view payload, PushStatuses* statuses) {
   if (MutantIs(Mutant::kLetterForgetsRecipients)) return;
   if (!HasPushReceipts(payload)) return;
   const std::optional<PushReceipt> receipt = FindPushReceipt(*DecodePayload(payload), queue);
   if (!receipt.has_value()) return;
-  for (SubscriberStatus& status : statuses->subscribers) {
-    if (status.state == SubscriberState::kDone || !IsRecipient(*receipt, status.name)) continue;
+  for (size_t place = 0; place < settings.subscribers.size(); ++place) {
+    SubscriberStatus& status = statuses->subscribers[place];
+    const std::string former = FormerNameOfSubscriber(settings.subscribers[place], settings);
+    const bool has_job =
+        IsRecipient(*receipt, status.name) || (!former.empty() && IsRecipient(*receipt, former));
+    if (status.state == SubscriberState::kDone || !has_job) continue;
     status.state = SubscriberState::kDone;
     status.message = "delivered before the job was sent back";
   }
@@ -285,7 +295,6 @@ std::optional<PushFailure> NotePushAnswer(const PushCase& push, const PushAnswer
     return DescribePushFailure(type, answer.text, status);
   }
   status->state = SubscriberState::kDone;
-  if (answer.was_reset) status->message = "the response had no length, and did not end cleanly";
   const PushSettings& settings = push.settings;
   if (answer.status_code == 202 && settings.ack_later && !MutantIs(Mutant::kAcceptedCountsAsDone)) {
     status->state = SubscriberState::kAccepted;

@@ -49,6 +49,9 @@ struct PushFailure {
 
 using SubscriberPlaces = absl::InlinedVector<size_t, 4>;
 
+// The name that the subscriber gets if its caller gives none.
+std::string DefaultNameOfSubscriber(const PushSubscriber& subscriber);
+
 // One status for each subscriber, in their order. If the job has been kicked, all that are not done
 // get fresh attempts.
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
@@ -56,7 +59,8 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
 
 // Marks the subscribers as done that got the job before it left `queue` and was sent back.
 // `payload`: the job's, encoded.
-void ApplyPushReceipt(std::string_view queue, std::string_view payload, PushStatuses* statuses);
+void ApplyPushReceipt(std::string_view queue, const PushSettings& settings,
+                      std::string_view payload, PushStatuses* statuses);
 
 // The stored statuses of former subscribers that have the job. If one of them subscribes again, it
 // must not get the job twice.

@@ -197,7 +197,7 @@ class CommandLine(unittest.TestCase):
             "subscribers": [private, {"name": "copies", "queue": "copies"}], "mode": "unicast",
             "ack_later": False, "ack_time": "1m", "timeout": "2s", "concurrency": 4,
             "secrets": [{"secret": secret}]})
-        node.text(f"queue set q --push {URL}/new --push '{PRIVATE_URL}'")
+        node.text(f"queue set q --push {URL}/new --push '{PRIVATE_URL}' --yes")
         self.assertEqual(node.shown("q")["subscribers"],
                          [{"name": URL + "/new", "url": URL + "/new"}, private])
 

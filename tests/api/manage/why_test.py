@@ -46,7 +46,7 @@ class JobsAndQueuesTest(WhyCase):
             self.assertEqual(cause["kind"], kind)
             self.assertIn(f"Job {first} is cancelled, but keeps its place", cause["message"])
             self.assertIn(f"release {first}:", cause["command"])
-            self.lift(second)
+            self.lift(second, code=1)  # The release ends the job, and reports that it has gone.
             self.assert_runs(queue, second)
 
     def test_buried_job_stops_its_group_although_there_is_a_dead_letter_queue(self) -> None:
@@ -199,7 +199,8 @@ class JobsAndQueuesTest(WhyCase):
         self.node.wait_until(lambda: self.causes(job)[0]["advised"])
         self.assertRegex(self.cli("why", job).stdout,
                          r"To cut it short: .* --group-max-reserved 2\n  .* out of order\.\n$")
-        (job,) = self.add("short", delay="2h", ttl="1h")
+        job = self.ask("enqueue", "short", "x", "--delay=2h", "--ttl=1h",
+                       "--accept=delay_beyond_ttl")[0]["id"]
         self.assertIn(f"jobs kick {job}\n  The job runs now", self.cli("why", job).stdout)
         self.assertNotIn("holdfast", self.cli("why", "short").stdout)
 

@@ -219,13 +219,18 @@ class Backlog(unittest.TestCase):
     def test_unfinished_response_is_counted_and_logged(self) -> None:
         def respond(connection: socket.socket) -> None:
             connection.sendall(b"HTTP/1.0 200 OK\r\n\r\nhalf")
-            await_close(connection)
+            if not has_stalled.is_set():
+                has_stalled.set()
+                await_close(connection)
 
+        has_stalled = threading.Event()
         node = Node(self, log_format="json").wait_ready()
         with RawReceiver(respond) as receiver:
             node.subscribe("t", receiver.url + "secret", attempts=9, timeout="1s")
             node.enqueue("t")
             await_problem(node, "subscriber_unfinished", "did not finish 1 of")
+            node.wait_empty("t")
+            self.assertEqual(len(receiver.requests), 2)
         self.assertIn("unfinished responses: 1,", node.cli("push", "show", "t").stdout)
         events = node.wait_until(lambda: node.events("subscriber_unfinished"))
         self.assertNotIn("secret", str(events))

@@ -27,7 +27,6 @@ MIB = 1 << 20
 BLOCK = b"x" * MIB
 HUGE_BLOCKS = 64
 GROWTH_BYTES_MAX = 48 * MIB
-UNLIMITED = 0  # attempts
 
 
 class PolledNode(Node):
@@ -105,20 +104,18 @@ class Streams(SharedNode):
             self.check_failed(self.begin(f"cut.{name}.{is_reset}", respond),
                               "(?i)reset|did not end" if is_reset else "200 did not end")
 
-    def test_at_the_timeout_only_a_response_without_framing_succeeds(self):
+    def test_response_without_framing_has_failed_if_it_is_reset(self):
+        def respond(connection):
+            connection.sendall(FRAMINGS["unframed"][0])
+            reset_at_close(connection)
+        self.check_failed(self.begin("cut.unframed", respond), "(?i)reset|did not end")
+
+    def test_response_that_is_open_at_the_timeout_has_failed(self):
         def stall(name):
             return lambda connection: (connection.sendall(FRAMINGS[name][0]),
                                        await_close(connection))
-        # A stalled machine may miss the head, so this one gets further attempts.
-        unframed = self.begin("stall.unframed", stall("unframed"), timeout="0.5s",
-                              attempts=UNLIMITED)
-        framed = [self.begin(f"stall.{name}", stall(name), timeout="0.5s")
-                  for name in ("chunks", "length")]
-        for jobs in framed:
+        for jobs in [self.begin(f"stall.{name}", stall(name), timeout="0.5s") for name in FRAMINGS]:
             self.check_failed(jobs, "timeout")
-        self.check_done(unframed)
-        self.assertEqual(self.result(unframed["stall.unframed.recorded"])["value"],
-                         encoded(b"the receiver's answer did not end"))
 
     def test_failure_keeps_its_status_when_its_body_is_cut_off(self):
         response = b"HTTP/1.1 500 No\r\nContent-Length: 99\r\n\r\nout of paper"
@@ -167,11 +164,10 @@ class Streams(SharedNode):
             return respond
         line = b"X-Filler: " + b"x" * 1000 + b"\r\n"
         with self.bounded_memory():
-            unframed = self.begin("endless.unframed", endless(HEAD + b"\r\n", BLOCK), timeout="1s",
-                                  attempts=UNLIMITED)
+            unframed = self.begin("endless.unframed", endless(HEAD + b"\r\n", BLOCK), timeout="1s")
             self.check_failed(self.begin("endless.chunks", endless(CHUNKED, chunk(BLOCK)),
                                          timeout="1s"), "timeout")
-            self.check_done(unframed)
+            self.check_failed(unframed, "timeout")
             # These reach a limit long before their timeout of ten minutes.
             for name, respond in {"head": endless(HEAD, line),
                                   "line": endless(HEAD + b"X-Filler: ", BLOCK),

@@ -92,6 +92,19 @@ class Topics(unittest.TestCase):
         self.node.subscribe("naming", {"name": "billing", "queue": "naming.copy"}, url)
         self.assertEqual(self.states(job), ["DONE", "FAILED"])
 
+    def test_subscriber_that_gets_a_name_gets_no_dead_letter_again(self) -> None:
+        receiver = Receiver(self, lambda _: (500, {}, b""))
+        self.node.subscribe("back", {"queue": "back.copy"}, receiver.url())
+        self.node.cli("queue", "set", "back", "--dead-letter-queue=back.dead")
+        self.node.enqueue("back")
+        self.node.wait_until(lambda: self.node.counts("back.dead"), ignore=ProcessFailed)
+        self.node.subscribe("back", {"name": "billing", "queue": "back.copy"}, receiver.url())
+        self.node.cli("pause", "back")
+        self.node.cli("jobs", "move", "--queue", "back.dead", "--to-origin", "--yes")
+        (job,) = self.node.wait_until(lambda: self.node.call(
+            "ListJobs", queue="back", state="JOB_STATE_READY")["jobs"])
+        self.assertEqual(self.states(job["id"]), ["DONE", "PENDING"])
+
     def test_copy_gets_the_delay_of_its_queue(self) -> None:
         self.node.cli("queue", "set", "later", "--label", "holdfast:sqs:DelaySeconds=900")
         for queue in "later", "now":

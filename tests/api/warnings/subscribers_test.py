@@ -55,6 +55,13 @@ class SubscribersTest(PushCase):
         self.assertIn("log (queue audit)", self.push_guarded(
             "subscriber_removed", "PutSubscriber", subscriber={"name": "log", "queue": "other"}))
 
+    def test_a_chosen_name_that_is_replaced(self) -> None:
+        self.start()
+        self.subscribe(name="old", queue="b")
+        self.assertIn("removes old (queue b).", self.push_guarded(
+            "subscriber_removed", "UpdatePush",
+            settings={"subscribers": [{"name": "new", "queue": "b"}]}))
+
     def test_a_header_that_is_left_out(self) -> None:
         self.start(push_allow="only,127.0.0.1")
         url = f"http://127.0.0.1:{self.own_port()}/"

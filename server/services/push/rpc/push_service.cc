@@ -67,6 +67,14 @@ Violation ReadPushRotation(const Request& request, PushRotation* out) {
   return nullptr;
 }
 
+// Empty if the request sets none, or is invalid. The edit reports that.
+std::vector<PushSubscriber> SubscribersSetBy(pv1::UpdatePushRequest request) {
+  request.clear_subscriber_secrets();  // their check needs the stored settings
+  PushSettings settings;
+  if (ApplyPushUpdate(request, &settings) != nullptr) return {};
+  return std::move(settings.subscribers);
+}
+
 bool MayManagePush(const rpc::Call* call, const std::string& queue) {
   return auth::CallerOf(call).May(auth::Permission::kManage, queue);
 }
@@ -94,6 +102,7 @@ struct SubscribingCall {
   rpc::Call* call = nullptr;
   Engine* engine = nullptr;
   std::string queue;
+  std::vector<PushSubscriber> given;
   std::function<std::optional<Failure>(QueueDraft*)> edit;
   std::function<void(const QueueDraft&)> fill;
   WarningMessages* warnings = nullptr;
@@ -144,6 +153,7 @@ class PushService final : public rpc::Service {
     ReviewAndChange({.call = call,
                      .engine = auth::EngineOf(call, engine_).get(),
                      .queue = request->queue(),
+                     .given = SubscribersSetBy(*request),
                      .edit = edit,
                      .fill = fill,
                      .warnings = response->mutable_warnings()});
@@ -182,6 +192,7 @@ class PushService final : public rpc::Service {
     ReviewAndChange({.call = call,
                      .engine = engine_,
                      .queue = request->queue(),
+                     .given = {subscriber},
                      .edit = edit,
                      .fill = fill,
                      .warnings = response->mutable_warnings()});
@@ -408,10 +419,7 @@ class PushService final : public rpc::Service {
     PushSettings& after = *draft->push;
     NoteSubscriberCreators(old.subscribers, auth::CallerOf(change.call).name(), &after.subscribers);
     add(SubscriberChangeWarnings(change.queue, old, after));
-    for (const PushSubscriber& each : after.subscribers) {
-      if (std::ranges::count(old.subscribers, each.url, &PushSubscriber::url) > 0) continue;
-      add(AddressWarnings(each, allowed_));
-    }
+    for (const PushSubscriber& each : change.given) add(AddressWarnings(each, allowed_));
     draft->has_listed_workers = change.has_listed_workers.value_or(false);
     add(GuardFormerWorkQueue(before, draft));
     return warnings;

@@ -13,6 +13,7 @@
 #include "base/printable.h"
 #include "base/warnings/warning_table.h"
 #include "server/net/http_client/push_url.h"
+#include "server/services/push/push_plan.h"
 #include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
@@ -45,9 +46,11 @@ bool HasMatchOperator(std::string_view item) {
 
 using SubscriberRefs = std::vector<const PushSubscriber*>;
 
-// The subscribers that take the place of `old`. Headers may select a tenant behind a URL, so a
-// subscriber of another name needs the same values.
+// The subscribers that take the place of `old`. Jobs know their recipients by name, so only a
+// default name can be replaced. Headers may select a tenant behind a URL, so that needs the same
+// values.
 SubscriberRefs SuccessorsOfSubscriber(const PushSubscriber& old, const PushSettings& after) {
+  const bool is_unnamed = old.name == DefaultNameOfSubscriber(old);
   SubscriberRefs found;
   for (const PushSubscriber& each : after.subscribers) {
     const auto differs = [&each](const PushHeader& was) {
@@ -55,7 +58,8 @@ SubscriberRefs SuccessorsOfSubscriber(const PushSubscriber& old, const PushSetti
         return absl::EqualsIgnoreCase(now.name, was.name) && now.value != was.value;
       });
     };
-    const bool has_target = each.url == old.url && std::ranges::none_of(old.headers, differs);
+    const bool has_target =
+        is_unnamed && each.url == old.url && std::ranges::none_of(old.headers, differs);
     if (each.queue == old.queue && (each.name == old.name || has_target)) found.push_back(&each);
   }
   return found;

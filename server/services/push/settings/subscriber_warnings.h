@@ -18,7 +18,7 @@ namespace holdfast {
 // A filter in the syntax of other tools: type=refund.*, amount>=100, type="paid".
 SettingWarnings FilterWarnings(const PushSubscriber& subscriber);
 // Names the subscribers, headers and filter values that a change removes. A subscriber stays if it
-// only gets another name, or another URL under its name.
+// only gets a name in place of its default one, or another URL under its name.
 SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& after);
 // Judges only IP addresses and "localhost". It resolves no name.
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed);
