@@ -22,7 +22,7 @@ func reasonOf(err error) string {
 	return ""
 }
 
-func TestOnlyAStrictBatchAdoptsDuplicates(t *testing.T) {
+func TestBatchAdoptsDuplicates(t *testing.T) {
 	f := start(t)
 	key := holdfast.DedupKey("k")
 	id := f.add(1, key)
@@ -37,10 +37,9 @@ func TestOnlyAStrictBatchAdoptsDuplicates(t *testing.T) {
 		}
 		return must(f.hf.API().ListJobs(f.ctx, request)).Jobs
 	}
-	equal(t, must(add("loose", false)).Duplicates(), 1)
-	equal(t, len(members("loose")), 1)
-	equal(t, must(add("strict", true)).Duplicates(), 1)
-	equal(t, members("strict")[0].Id, id)
+	equal(t, must(add("plain", false)).Duplicates(), 1)
+	equal(t, len(members("plain")), 2)
+	equal(t, members("plain")[0].Id, id)
 
 	late, err := add("late", true)
 	equal(t, reasonOf(err), "JOB_IN_OTHER_BATCH")

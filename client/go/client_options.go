@@ -31,7 +31,7 @@ type settings struct {
 
 	warningMode WarningMode      // Empty: the environment decides.
 	silenced    []string         // Nil: the environment decides.
-	accepted []string // Likewise.
+	accepted    []string         // Likewise.
 	policy      *warnings.Policy // Nil in the offline client.
 	warned      warnings.Seen
 }

@@ -2,8 +2,8 @@ package holdfast
 
 import (
 	"context"
-	"maps"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 

@@ -300,7 +300,8 @@ func TestOneBadJobCannotBuryTheOthers(t *testing.T) {
 			equal(s, s.counts().TotalEnqueued, 3)
 		},
 		"error_fails_all_and_last_attempts_run_alone": func(s *scene) {
-			s.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 2}})
+			atOnce := &pb.RetryPolicy{MaxAttempts: 2, BackoffMin: durationpb.New(0)}
+			s.configure(&pb.Queue{RetryPolicy: atOnce})
 			s.fill(3)
 			equal(s, s.work(6, 3, rejectOne(errBadRow)), outcomes{holdfast.Done: 2, holdfast.Failed: 4})
 			equal(s, len(s.seen()), 4)

@@ -41,6 +41,8 @@ func newFieldIn(request proto.Message, known int32) (name string, level int32) {
 		return newInListJobsRequest(m, known)
 	case *holdfastv1.PurgeQueueRequest:
 		return newInPurgeQueueRequest(m, known)
+	case *holdfastv1.ResumeQueueRequest:
+		return newInResumeQueueRequest(m, known)
 	case *holdfastv1.UpdateQueueRequest:
 		return newInUpdateQueueRequest(m, known)
 	case *holdfastv1.ListGroupsRequest:
@@ -312,6 +314,18 @@ func newInPurgeQueueRequest(
 	}
 	if known < 6 && m.ForgetDedupKeys {
 		return "ForgetDedupKeys", 6
+	}
+	return "", 0
+}
+
+func newInResumeQueueRequest(
+	m *holdfastv1.ResumeQueueRequest, known int32,
+) (string, int32) {
+	if m == nil {
+		return "", 0
+	}
+	if known < 10 && m.OnlyHolds {
+		return "OnlyHolds", 10
 	}
 	return "", 0
 }

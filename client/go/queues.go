@@ -8,7 +8,6 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/limits"
-	"holdfast.example/holdfast/internal/warnings"
 )
 
 // QueueInfo describes a queue. Its counts are exact, and all from the same moment.
@@ -123,9 +122,6 @@ func (c *Client) kickFrom(
 		part := min(maxJobs-kicked, limits.ItemsMax) // The most for a call with a request id.
 		request := &pb.KickRequest{Queue: queue, MaxJobs: uint32(part), From: from}
 		response, err := c.API().Kick(ctx, request)
-		if skipped := response.GetSkippedDoubles(); skipped > 0 {
-			c.warn(queue, newWarning(warnings.KickDoublesJob, "Jobs that stay buried: %d.", skipped))
-		}
 		done := int(response.GetKickedJobs())
 		if kicked += done; err != nil || done < part || kicked == maxJobs {
 			return kicked, err

@@ -45,7 +45,7 @@ type Verdict struct {
 	delay                *durationpb.Duration // Nil: as the retry policy says.
 	holdQueue, holdGroup time.Duration
 	implied              bool // The handler has returned nil or an ordinary error.
-	exhausted bool // The worker's limit has buried the job, so it can become a dead letter.
+	exhausted            bool // The worker's limit has buried the job, so it can become a dead letter.
 	settled              bool // The server has applied it.
 }
 

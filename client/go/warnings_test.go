@@ -130,7 +130,7 @@ func TestKickReportsTheDoublesThatItSkips(t *testing.T) {
 	})
 	f.add(3, holdfast.Delay(time.Hour))
 	equal(t, must(f.hf.Kick(f.ctx, "q", 5)), 1)
-	equal(t, log.count("Jobs that stay buried: 1."), 1)
+	equal(t, log.count("1 job stays buried."), 1)
 	equal(t, []uint64{f.queue().Counts.Buried, f.queue().Counts.Delayed}, []uint64{1, 1})
 }
 

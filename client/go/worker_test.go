@@ -115,7 +115,7 @@ func TestGroupWithoutRunsIsConcurrent(t *testing.T) {
 	f.await(func() bool { return worker.Status().Running == 3 })
 }
 
-func TestQueuePolicyOverridesTheWorkers(t *testing.T) {
+func TestLowerOfTheWorkersAndTheQueuesLimitsApplies(t *testing.T) {
 	f := start(t)
 	attempts := func() uint32 {
 		_, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", "no number")
@@ -127,9 +127,9 @@ func TestQueuePolicyOverridesTheWorkers(t *testing.T) {
 		Backoff:     func(int) time.Duration { return 0 },
 		OnOutcome:   func(*holdfast.RawJob, holdfast.Outcome, error) { panic("harmless") },
 	}, func(context.Context, *intJob) error { return nil })
-	f.await(func() bool { return attempts() == 2 })
-	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 3}})
-	f.await(func() bool { return attempts() == 3 })
+	equal(t, attempts(), 2)
+	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 1}})
+	equal(t, attempts(), 1)
 }
 
 func TestMiddlewareAndFollowUpsCannotLoseAJob(t *testing.T) {

@@ -34,12 +34,12 @@ func (f fixture) warningsOf(
 }
 
 func TestLowerLimitAppliesAndMakesADeadLetter(t *testing.T) {
+	f := start(t)
 	for queues, workers := range map[uint32]int{7: 1, 1: 7} {
-		f := start(t)
 		f.configure(&pb.Queue{DeadLetterQueue: "dead", RetryPolicy: attempts(queues)})
 		_, _ = f.outcome("q", 1, workerOptions{MaxAttempts: workers}, returning(errors.New("down")))
-		letter := must(f.hf.Reserve(f.ctx, &holdfast.ReserveOptions{Wait: patience}, "dead"))
-		equal(t, must(f.hf.GetJob(f.ctx, letter.ID)).Origin.Reason, "attempts")
+		letters := must(f.hf.Reserve(f.ctx, &holdfast.ReserveOptions{Wait: patience}, "dead"))
+		equal(t, must(f.hf.GetJob(f.ctx, letters[0].ID)).Origin.Reason, "attempts")
 	}
 }
 

@@ -28,7 +28,12 @@ export type { Handler } from './job/handler';
 export type { EditJobOptions, GetJobOptions, ListJobsOptions } from './client/calls/history';
 export { Item } from './model/item';
 export type { Job } from './job/job';
-export type { CompleteOptions, KickOptions, ReleaseOptions, ReserveOptions } from './client/calls/jobs';
+export type {
+  CompleteOptions,
+  KickOptions,
+  ReleaseOptions,
+  ReserveOptions,
+} from './client/calls/jobs';
 export type { JobInfo, JobOutcome, Progress } from './job/job_info';
 export type { ChildKey, JobKey } from './model/job_key';
 export type { EnqueueOptions } from './model/job_spec';

@@ -116,12 +116,12 @@ test('renewals and waits leave a connection that gives only foreign responses', 
   assert.equal(await hf.waitForJob(id), 1);
 });
 
-test("the worker's limit buries no job while the queue's policy cannot be read", async (t) => {
+test("the worker's limit applies even while the queue's policy cannot be read", async (t) => {
   await direct.updateQueue('unread', { retryPolicy: { maxAttempts: 5 } });
   const id = await direct.enqueue('unread');
   const faultFor = (method) => method === 'GetQueue' && page(403, 'Forbidden');
   const { hf } = await behindProxy(t, faultFor, { timeout: '100ms' });
   new Worker(hf, 'unread', () => assert.fail(), { maxAttempts: 1, backoff: '1h' });
   await until(async () => ['delayed', 'buried'].includes((await direct.getJob(id)).state));
-  assert.equal((await direct.getJob(id)).state, 'delayed');
+  assert.equal((await direct.getJob(id)).state, 'buried');
 });

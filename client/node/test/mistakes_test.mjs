@@ -216,7 +216,10 @@ test('no limit of attempts is Infinity, or the policy that getQueue returned', a
 });
 
 test('the lower limit applies, and the last attempt makes a dead letter', async () => {
-  for (const [limit, maxAttempts] of [[5, 2], [2, 5]]) {
+  for (const [limit, maxAttempts] of [
+    [5, 2],
+    [2, 5],
+  ]) {
     let runs = 0;
     const queue = { retryPolicy: { maxAttempts: limit, backoffMin: 0 }, deadLetterQueue: 'dead' };
     const hf = await runOne(() => fail((runs += 1)), { queue, maxAttempts });
@@ -225,10 +228,19 @@ test('the lower limit applies, and the last attempt makes a dead letter', async 
 });
 
 test('the longer backoff applies', async () => {
-  for (const [backoffMin, backoff] of [['1h', 0], [0, '1h']]) {
-    const hf = await runOne(fail, { queue: { retryPolicy: { maxAttempts: 5, backoffMin } }, backoff });
+  for (const [backoffMin, backoff] of [
+    ['1h', 0],
+    [0, '1h'],
+  ]) {
+    const hf = await runOne(fail, {
+      queue: { retryPolicy: { maxAttempts: 5, backoffMin } },
+      backoff,
+    });
     hf.advance('30m');
-    assert.deepEqual(hf.jobs('q').map((job) => [job.state, job.failures]), [['delayed', 1]]);
+    assert.deepEqual(
+      hf.jobs('q').map((job) => [job.state, job.failures]),
+      [['delayed', 1]],
+    );
   }
 });
 

@@ -157,7 +157,7 @@ class ErrorTest(NodeTest):
     def test_a_failure_keeps_its_backoff_if_the_policy_cannot_be_read(self) -> None:
         outage = foreign(self.node.endpoint, "HTTP 503")
         with mock.patch("holdfast_queue._worker._policies.Policies.read", side_effect=outage):
-            self.work(lambda job: 1 / 0, backoff=lambda failures: "1h", max_attempts=1)
+            self.work(lambda job: 1 / 0, backoff=lambda failures: "1h", max_attempts=2)
             with mock.patch.object(self.hf._calls, "call", wraps=self.hf._calls.call) as call:
                 self.hf.enqueue(self.queue, 0)
                 self.assertEqual(wait_until(self.kinds)[0], "failed")

@@ -1726,8 +1726,8 @@ type NodeInfo struct {
 	// not draining: grpc.health.v1 says SERVING. In a rolling restart, wait for it before you restart
 	// the next node.
 	Ready bool `protobuf:"varint,10,opt,name=ready,proto3" json:"ready,omitempty"`
-	// The cluster's feature level, as far as this node knows. 0: the node has version 0.5 or older, so
-	// the level is below 10.
+	// The cluster's feature level, as far as this node knows. 0: the node has version 0.5 or older,
+	// so the level is below 10.
 	FeatureLevel  uint32 `protobuf:"varint,11,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

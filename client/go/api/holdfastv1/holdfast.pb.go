@@ -21,7 +21,9 @@
 // DEADLINE_EXCEEDED, INTERNAL and RESOURCE_EXHAUSTED can come from there, too. Treat each of them
 // as OUTCOME_UNKNOWN.
 //
-// A call for many jobs succeeds as a call, and each job's result has its own error in this form.
+// An enqueue adds all its jobs or fails, unless it asks for results per job. Any other call for
+// many jobs succeeds as a call, and each job's result has its own error in this form. Over HTTP, a
+// call whose jobs all fail gets the status of the first.
 //
 // REQUEST IDS
 //
@@ -36,12 +38,19 @@
 //      jobs, is an answer.
 //
 // The cluster remembers the answer for 5 minutes after it has executed the call, and gives it to
-// every repeat, with `replayed` set. Refusals are remembered as well: an error that is repeated
-// from memory has "replayed": "true" in ErrorInfo.metadata. An id belongs to the method and to the
-// queue or queues that the request names. If a client uses it again for other content, it gets the
-// answer to the first content, or INVALID_ARGUMENT for the field request_id if that answer has
-// another number of items. Outside a slot or a series, an enqueue of other jobs (from feature level
-// 9) and a settlement of other jobs also get the warning request_id_reused.
+// every repeat, with `replayed` set. An error that is repeated from memory has "replayed": "true"
+// in ErrorInfo.metadata. From feature level 10, the refusal of a whole enqueue is not remembered,
+// so a repeat can succeed. An id belongs to the method and to the queue or queues that the request
+// names.
+//
+// Outside a slot or a series, an id that returns with other jobs fails with INVALID_ARGUMENT for
+// the field request_id. For an enqueue, that needs feature level 10, and compares the jobs' bodies,
+// attributes, keys and groups, but not their trace context. For a settlement, KickJobs and
+// DeleteJobs, it is the error of each other job. Otherwise the client gets the first answer, or
+// that error if the answer has another number of items.
+//
+// From feature level 10, the HTTP header Idempotency-Key sets the request_id. For Enqueue, it is
+// remembered for the queue's dedup_window if that is longer than 5 minutes.
 //
 // Each shard remembers the ids of its own queues and jobs. A call for jobs of several shards is
 // executed in parts. When it is repeated, the shards that remember the id answer as before, and the
@@ -53,14 +62,18 @@
 // least 30 seconds, and at least twice the time for which you repeat a call: a call may be executed
 // after you have given up. Or release your ids; see EnqueueRequest.request_id_in_slot.
 //
-// WARNINGS
+// WARNINGS AND GUARDS
 //
 // Some responses have `warnings`, at most 16. A response with `replayed` may lack them. The request
 // header "holdfast-reject-warnings" lists codes, separated by commas. A call that would get one of
 // them fails with WARNING_REJECTED instead, and changes nothing. Unknown codes are ignored.
 //
-// On an EnqueueStream, the header applies to each message. On a Work stream, it applies only to the
-// subscription, so leave it out when you reconnect. The server never rejects a settlement.
+// From feature level 10, some codes are guards. A guard fails the call, or one job's result, with
+// WARNING_REJECTED and its code in ErrorInfo.metadata["warning"], unless the request header
+// "holdfast-accept" lists that code.
+//
+// On an EnqueueStream, both headers apply to each message. The server never rejects a Work stream
+// or a settlement.
 //
 // CONNECTIONS
 //
@@ -1876,7 +1889,8 @@ type UpdateQueueRequest struct {
 	ExpectedRevision uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// True: the queue's ttl after this call also applies to the jobs that it already has, counted
 	// from their enqueue, unless they have their own. A shorter ttl can expire them at once. Default:
-	// false. Requires feature level 7, and nodes of 0.4.0.
+	// false, so only a longer ttl applies to them, from feature level 10. True requires feature
+	// level 7, and nodes of 0.4.0.
 	RetroactiveTtl bool `protobuf:"varint,4,opt,name=retroactive_ttl,json=retroactiveTtl,proto3" json:"retroactive_ttl,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1990,7 +2004,7 @@ func (x *GetQueueDefaultsRequest) GetStale() bool {
 // For UpdateQueueDefaults.
 type UpdateQueueDefaultsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new policy, as a whole. One that is empty retries at once without limit. Unset: unchanged.
+	// The new policy, as a whole, except that an unset backoff stays. Unset: unchanged.
 	RetryPolicy   *RetryPolicy `protobuf:"bytes,1,opt,name=retry_policy,json=retryPolicy,proto3" json:"retry_policy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -21,7 +21,9 @@
 // DEADLINE_EXCEEDED, INTERNAL and RESOURCE_EXHAUSTED can come from there, too. Treat each of them
 // as OUTCOME_UNKNOWN.
 //
-// A call for many jobs succeeds as a call, and each job's result has its own error in this form.
+// An enqueue adds all its jobs or fails, unless it asks for results per job. Any other call for
+// many jobs succeeds as a call, and each job's result has its own error in this form. Over HTTP, a
+// call whose jobs all fail gets the status of the first.
 //
 // REQUEST IDS
 //
@@ -36,12 +38,19 @@
 //      jobs, is an answer.
 //
 // The cluster remembers the answer for 5 minutes after it has executed the call, and gives it to
-// every repeat, with `replayed` set. Refusals are remembered as well: an error that is repeated
-// from memory has "replayed": "true" in ErrorInfo.metadata. An id belongs to the method and to the
-// queue or queues that the request names. If a client uses it again for other content, it gets the
-// answer to the first content, or INVALID_ARGUMENT for the field request_id if that answer has
-// another number of items. Outside a slot or a series, an enqueue of other jobs (from feature level
-// 9) and a settlement of other jobs also get the warning request_id_reused.
+// every repeat, with `replayed` set. An error that is repeated from memory has "replayed": "true"
+// in ErrorInfo.metadata. From feature level 10, the refusal of a whole enqueue is not remembered,
+// so a repeat can succeed. An id belongs to the method and to the queue or queues that the request
+// names.
+//
+// Outside a slot or a series, an id that returns with other jobs fails with INVALID_ARGUMENT for
+// the field request_id. For an enqueue, that needs feature level 10, and compares the jobs' bodies,
+// attributes, keys and groups, but not their trace context. For a settlement, KickJobs and
+// DeleteJobs, it is the error of each other job. Otherwise the client gets the first answer, or
+// that error if the answer has another number of items.
+//
+// From feature level 10, the HTTP header Idempotency-Key sets the request_id. For Enqueue, it is
+// remembered for the queue's dedup_window if that is longer than 5 minutes.
 //
 // Each shard remembers the ids of its own queues and jobs. A call for jobs of several shards is
 // executed in parts. When it is repeated, the shards that remember the id answer as before, and the
@@ -53,14 +62,18 @@
 // least 30 seconds, and at least twice the time for which you repeat a call: a call may be executed
 // after you have given up. Or release your ids; see EnqueueRequest.request_id_in_slot.
 //
-// WARNINGS
+// WARNINGS AND GUARDS
 //
 // Some responses have `warnings`, at most 16. A response with `replayed` may lack them. The request
 // header "holdfast-reject-warnings" lists codes, separated by commas. A call that would get one of
 // them fails with WARNING_REJECTED instead, and changes nothing. Unknown codes are ignored.
 //
-// On an EnqueueStream, the header applies to each message. On a Work stream, it applies only to the
-// subscription, so leave it out when you reconnect. The server never rejects a settlement.
+// From feature level 10, some codes are guards. A guard fails the call, or one job's result, with
+// WARNING_REJECTED and its code in ErrorInfo.metadata["warning"], unless the request header
+// "holdfast-accept" lists that code.
+//
+// On an EnqueueStream, both headers apply to each message. The server never rejects a Work stream
+// or a settlement.
 //
 // CONNECTIONS
 //
@@ -134,9 +147,10 @@ const (
 // A durable job queue. When a call that changes something returns OK, the change is on stable
 // storage on a majority of the replicas.
 type HoldfastClient interface {
-	// Adds 1..1000 jobs to one queue, and creates the queue if necessary. Each job is accepted or
-	// refused on its own. The accepted ones get rising ids in the order given. Item errors:
-	// QUEUE_FULL_JOBS, QUEUE_FULL_BYTES (repeat later). Further codes: RESOURCE_EXHAUSTED with
+	// Adds 1..1000 jobs to one queue, and creates the queue if necessary. It adds all of them
+	// or none; see EnqueueRequest.per_job_results. They get rising ids in the order given. Errors, of
+	// the call or of a job: QUEUE_FULL_JOBS, QUEUE_FULL_BYTES (repeat later), WARNING_REJECTED.
+	// Further codes: INVALID_ARGUMENT if the jobs could never fit, RESOURCE_EXHAUSTED with
 	// REQUEST_TABLE_FULL, TOO_MANY_QUEUES or TOO_MANY_BATCHES, and FAILED_PRECONDITION with
 	// BATCH_CLOSED (nothing done). Idempotency: with a request_id, or for each job with a dedup_key.
 	// Options: permission=enqueue queue_field=queue
@@ -174,9 +188,10 @@ type HoldfastClient interface {
 	// Options: permission=work queue_field=queues may_wait
 	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
 	// Deletes jobs whose leases the caller holds: the work is done. Final: a deleted job is never
-	// handed out again. Item errors: JOB_NOT_FOUND, LEASE_INVALID (another worker may do the job
-	// again). Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND for jobs
-	// that were deleted.
+	// handed out again. From feature level 10, a lease that has expired or lost its connection still
+	// counts, until the job is handed out again or its worker fails it. So delete only finished work.
+	// Item errors: JOB_NOT_FOUND, LEASE_INVALID (another worker may do the job again). Idempotency:
+	// with a request_id. Without one, a repeat returns JOB_NOT_FOUND for jobs that were deleted.
 	// Options: permission=work
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
 	// Gives jobs back before their leases expire. They keep their ids, so they also keep their
@@ -224,12 +239,14 @@ type HoldfastClient interface {
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
-	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
+	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready. From feature level 10,
+	// a buried job stays if a waiting or running job has its dedup key. If that leaves nothing to
+	// kick, the call fails with WARNING_REJECTED.
 	// Options: permission=manage queue_field=queue
 	Kick(ctx context.Context, in *KickRequest, opts ...grpc.CallOption) (*KickResponse, error)
 	// Makes 1..1000 buried or delayed jobs ready, by id. Item errors: JOB_NOT_FOUND,
-	// JOB_NOT_KICKABLE. Idempotency: with a request_id. Without one, a repeat returns
-	// JOB_NOT_KICKABLE for jobs that were kicked.
+	// JOB_NOT_KICKABLE, WARNING_REJECTED (see Kick). Idempotency: with a request_id. Without one, a
+	// repeat returns JOB_NOT_KICKABLE for jobs that were kicked.
 	// Options: permission=manage
 	KickJobs(ctx context.Context, in *KickJobsRequest, opts ...grpc.CallOption) (*KickJobsResponse, error)
 	// Reads one job: by id, by dedup key, or the next of a state in a queue. Changes nothing and
@@ -273,7 +290,8 @@ type HoldfastClient interface {
 	// (QueueCounts.bytes, Queue.max_bytes) until the server has collected the jobs in the background,
 	// because it must look at each job to know its size. Further codes: NOT_FOUND with
 	// QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat also deletes jobs that
-	// were added in between.
+	// were added in between. From feature level 10, reserved jobs end as their CancelMode says. If
+	// more than 10000 of them would wait, the call fails with JOB_RESERVED.
 	// Options: permission=manage queue_field=queue
 	PurgeQueue(ctx context.Context, in *PurgeQueueRequest, opts ...grpc.CallOption) (*PurgeQueueResponse, error)
 	// Stops handing out jobs of a queue, for a while or until ResumeQueue. Existing leases stay
@@ -769,9 +787,10 @@ func (c *holdfastClient) ReportLeases(ctx context.Context, in *ReportLeasesReque
 // A durable job queue. When a call that changes something returns OK, the change is on stable
 // storage on a majority of the replicas.
 type HoldfastServer interface {
-	// Adds 1..1000 jobs to one queue, and creates the queue if necessary. Each job is accepted or
-	// refused on its own. The accepted ones get rising ids in the order given. Item errors:
-	// QUEUE_FULL_JOBS, QUEUE_FULL_BYTES (repeat later). Further codes: RESOURCE_EXHAUSTED with
+	// Adds 1..1000 jobs to one queue, and creates the queue if necessary. It adds all of them
+	// or none; see EnqueueRequest.per_job_results. They get rising ids in the order given. Errors, of
+	// the call or of a job: QUEUE_FULL_JOBS, QUEUE_FULL_BYTES (repeat later), WARNING_REJECTED.
+	// Further codes: INVALID_ARGUMENT if the jobs could never fit, RESOURCE_EXHAUSTED with
 	// REQUEST_TABLE_FULL, TOO_MANY_QUEUES or TOO_MANY_BATCHES, and FAILED_PRECONDITION with
 	// BATCH_CLOSED (nothing done). Idempotency: with a request_id, or for each job with a dedup_key.
 	// Options: permission=enqueue queue_field=queue
@@ -809,9 +828,10 @@ type HoldfastServer interface {
 	// Options: permission=work queue_field=queues may_wait
 	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
 	// Deletes jobs whose leases the caller holds: the work is done. Final: a deleted job is never
-	// handed out again. Item errors: JOB_NOT_FOUND, LEASE_INVALID (another worker may do the job
-	// again). Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND for jobs
-	// that were deleted.
+	// handed out again. From feature level 10, a lease that has expired or lost its connection still
+	// counts, until the job is handed out again or its worker fails it. So delete only finished work.
+	// Item errors: JOB_NOT_FOUND, LEASE_INVALID (another worker may do the job again). Idempotency:
+	// with a request_id. Without one, a repeat returns JOB_NOT_FOUND for jobs that were deleted.
 	// Options: permission=work
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
 	// Gives jobs back before their leases expire. They keep their ids, so they also keep their
@@ -859,12 +879,14 @@ type HoldfastServer interface {
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
 	// codes: NOT_FOUND with QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat
-	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready.
+	// kicks more jobs. Suspended jobs are skipped; KickJobs makes them ready. From feature level 10,
+	// a buried job stays if a waiting or running job has its dedup key. If that leaves nothing to
+	// kick, the call fails with WARNING_REJECTED.
 	// Options: permission=manage queue_field=queue
 	Kick(context.Context, *KickRequest) (*KickResponse, error)
 	// Makes 1..1000 buried or delayed jobs ready, by id. Item errors: JOB_NOT_FOUND,
-	// JOB_NOT_KICKABLE. Idempotency: with a request_id. Without one, a repeat returns
-	// JOB_NOT_KICKABLE for jobs that were kicked.
+	// JOB_NOT_KICKABLE, WARNING_REJECTED (see Kick). Idempotency: with a request_id. Without one, a
+	// repeat returns JOB_NOT_KICKABLE for jobs that were kicked.
 	// Options: permission=manage
 	KickJobs(context.Context, *KickJobsRequest) (*KickJobsResponse, error)
 	// Reads one job: by id, by dedup key, or the next of a state in a queue. Changes nothing and
@@ -908,7 +930,8 @@ type HoldfastServer interface {
 	// (QueueCounts.bytes, Queue.max_bytes) until the server has collected the jobs in the background,
 	// because it must look at each job to know its size. Further codes: NOT_FOUND with
 	// QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat also deletes jobs that
-	// were added in between.
+	// were added in between. From feature level 10, reserved jobs end as their CancelMode says. If
+	// more than 10000 of them would wait, the call fails with JOB_RESERVED.
 	// Options: permission=manage queue_field=queue
 	PurgeQueue(context.Context, *PurgeQueueRequest) (*PurgeQueueResponse, error)
 	// Stops handing out jobs of a queue, for a while or until ResumeQueue. Existing leases stay

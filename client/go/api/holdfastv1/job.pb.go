@@ -785,9 +785,10 @@ type JobSpec struct {
 	// later enqueue adds nothing and returns the earlier job's id, with `deduplicated` set. 1..255
 	// bytes. Empty: no deduplication.
 	//
-	// This holds even if the earlier job is gone: done, deleted by id, or purged. To enqueue it again
-	// within the window, use another key. DeleteQueue forgets the queue's keys; PurgeQueue does not.
-	// PurgeQueueRequest.forget_dedup_keys changes that.
+	// This holds even if the earlier job is gone: done, deleted by id, or purged. From feature level
+	// 10 and without a dedup_scope, a job that is removed before its first hand-out frees its key,
+	// and the duplicate of one that is removed later meets a guard. DeleteQueue forgets the queue's
+	// keys. So does PurgeQueueRequest.forget_dedup_keys.
 	DedupKey string `protobuf:"bytes,7,opt,name=dedup_key,json=dedupKey,proto3" json:"dedup_key,omitempty"`
 	// How long the queue remembers this job's dedup_key. 1 us..30 days. Unset or 0: the queue's
 	// dedup_window at the time of the enqueue. Ignored without a dedup_key.
@@ -2997,7 +2998,8 @@ type FollowUp struct {
 	// The queue's name; see Queue.name. Required. The caller needs the permission to enqueue there.
 	// If the queue is full, the job waits in the outbox until there is room.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job. Its delay, ttl and dedup_key count from its arrival. Required.
+	// The job. Its delay, ttl and dedup_key count from its arrival. In Complete, a job without a
+	// group gets that of the completed job if its queue is ordered. Required.
 	Job *JobSpec `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
 	// Only in Complete. True: the job joins the batch of the job that is completed, even if that
 	// batch is closed. Then `queue` must be that job's queue. Ignored if that job is in no batch.
@@ -3079,7 +3081,8 @@ type BatchSpec struct {
 	// True: from now on, the batch succeeds exactly if all the work that was added is done. A kicked
 	// job is pending again, a duplicate adopts the earlier job, a replaced job leaves the total, and
 	// a cancel also deletes buried jobs. Requires feature level 7. Default: unchanged, at first
-	// false.
+	// false. From feature level 10, every new batch is strict, but unless this is set, a cancel
+	// spares its buried and adopted jobs.
 	Strict        bool `protobuf:"varint,6,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -336,8 +336,10 @@ type RetryPolicy struct {
 	// Failures and losses (Job.losses) together, after which a job is buried. 0..4294967295. Default
 	// 0: no limit.
 	MaxAttempts uint32 `protobuf:"varint,1,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// The wait after the first failure. 0..1 day. Default unset or 0: ready again at once. Each
-	// wait is up to a quarter longer, so that jobs that fail together do not come back together.
+	// The wait after the first failure. 0..1 day. 0: ready again at once. Unset: as in the policy
+	// that applies now, which then also fills in an unset backoff_max and multiplier_percent.
+	// Responses always have it. Each wait is up to a quarter longer, so that jobs that fail together
+	// do not come back together.
 	BackoffMin *durationpb.Duration `protobuf:"bytes,2,opt,name=backoff_min,json=backoffMin,proto3" json:"backoff_min,omitempty"`
 	// The longest wait. 0..1 day, not below backoff_min unless 0. Default unset or 0: one day.
 	BackoffMax *durationpb.Duration `protobuf:"bytes,3,opt,name=backoff_max,json=backoffMax,proto3" json:"backoff_max,omitempty"`
@@ -476,7 +478,8 @@ type Queue struct {
 	// group runs one job at a time. No group option applies to jobs without a group. 0..2^63-1.
 	// Default 0: no limit. Requires feature level 6. Option; mask path "group_max_reserved".
 	GroupMaxReserved uint64 `protobuf:"varint,21,opt,name=group_max_reserved,json=groupMaxReserved,proto3" json:"group_max_reserved,omitempty"`
-	// What a failed job does to its group. Default: NEXT. Requires feature level 6. Option; mask path
+	// What a failed job does to its group. Default: NEXT, but WAIT in an update that turns group_runs
+	// on or resets this option while it is on. Requires feature level 6. Option; mask path
 	// "group_failure".
 	GroupFailure GroupFailure `protobuf:"varint,22,opt,name=group_failure,json=groupFailure,proto3,enum=holdfast.v1.GroupFailure" json:"group_failure,omitempty"`
 	// Limits the hand-outs of each group, including retries. Default unset: no limit. Requires

@@ -31,7 +31,8 @@ const (
 type ReleaseMode int32
 
 const (
-	// The default, RETURN.
+	// As RETURN. From feature level 10 and a job's third release, the job also waits for its queue's
+	// backoff, unless the request has a delay, a priority, a hold or a slot. It counts no failure.
 	ReleaseMode_RELEASE_MODE_UNSPECIFIED ReleaseMode = 0
 	// The worker gives the job back unfinished, but not because of the job: no failure is counted.
 	ReleaseMode_RELEASE_MODE_RETURN ReleaseMode = 1

@@ -361,8 +361,8 @@ type Subscribe struct {
 	MaxHeldJobs uint32 `protobuf:"varint,5,opt,name=max_held_jobs,json=maxHeldJobs,proto3" json:"max_held_jobs,omitempty"`
 	// Identifies the worker in Manage.ListWorkers and Job.holder. Unset: only its address is shown.
 	Worker *WorkerIdentity `protobuf:"bytes,6,opt,name=worker,proto3" json:"worker,omitempty"`
-	// By queue: the limit of attempts that the worker's user has set. The server uses it only for
-	// warnings, and only for subscribed queues that the caller may inspect. 0 or missing: none.
+	// By queue: the limit of attempts that the worker's user has set. Only servers of 0.5.0 and
+	// before read it, for warnings.
 	MaxAttempts map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// True: the worker can replay every StepKind, so it also gets jobs with Job.needs_waits. See
 	// Job.allows_waits and Job.steps_offset. Default: false.
@@ -370,8 +370,11 @@ type Subscribe struct {
 	// True: the worker calls ReportLeases if this stream breaks, so it asks for
 	// WorkWindow.stream_key. Default: false.
 	ReportsLeases bool `protobuf:"varint,9,opt,name=reports_leases,json=reportsLeases,proto3" json:"reports_leases,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Only the C++ library sets this. True: it does not delete a job whose handler it has cancelled
+	// for a lost lease. Its earlier versions do, so their late deletes fail. Default: false.
+	ReturnsLostJobs bool `protobuf:"varint,10,opt,name=returns_lost_jobs,json=returnsLostJobs,proto3" json:"returns_lost_jobs,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Subscribe) Reset() {
@@ -463,6 +466,13 @@ func (x *Subscribe) GetKnowsWaits() bool {
 func (x *Subscribe) GetReportsLeases() bool {
 	if x != nil {
 		return x.ReportsLeases
+	}
+	return false
+}
+
+func (x *Subscribe) GetReturnsLostJobs() bool {
+	if x != nil {
+		return x.ReturnsLostJobs
 	}
 	return false
 }
@@ -1135,7 +1145,7 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\"S\n" +
 	"\fWorkerHealth\x12-\n" +
 	"\x12abandoned_handlers\x18\x01 \x01(\rR\x11abandonedHandlers\x12\x14\n" +
-	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\xdb\x03\n" +
+	"\x05stuck\x18\x02 \x01(\bR\x05stuck\"\x87\x04\n" +
 	"\tSubscribe\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x18\n" +
 	"\acredits\x18\x02 \x01(\rR\acredits\x12/\n" +
@@ -1146,7 +1156,9 @@ const file_holdfast_v1_work_proto_rawDesc = "" +
 	"\fmax_attempts\x18\a \x03(\v2'.holdfast.v1.Subscribe.MaxAttemptsEntryR\vmaxAttempts\x12\x1f\n" +
 	"\vknows_waits\x18\b \x01(\bR\n" +
 	"knowsWaits\x12%\n" +
-	"\x0ereports_leases\x18\t \x01(\bR\rreportsLeases\x1a>\n" +
+	"\x0ereports_leases\x18\t \x01(\bR\rreportsLeases\x12*\n" +
+	"\x11returns_lost_jobs\x18\n" +
+	" \x01(\bR\x0freturnsLostJobs\x1a>\n" +
 	"\x10MaxAttemptsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xa8\x03\n" +

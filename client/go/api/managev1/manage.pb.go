@@ -1719,7 +1719,10 @@ type TaskSpec struct {
 	// With as_new and group_runs, a job stays if an earlier one of its group is reserved or was left
 	// behind. Jobs on their way to a queue that is deleted come back. Default: false. Requires
 	// feature level 6.
-	Strict        bool `protobuf:"varint,12,opt,name=strict,proto3" json:"strict,omitempty"`
+	Strict bool `protobuf:"varint,12,opt,name=strict,proto3" json:"strict,omitempty"`
+	// True: a retry also takes buried jobs whose dedup key a waiting or running job has. The server
+	// sets it if StartTask accepts the guard kick_doubles_job, and ignores it in requests.
+	KicksDoubles  bool `protobuf:"varint,13,opt,name=kicks_doubles,json=kicksDoubles,proto3" json:"kicks_doubles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1834,6 +1837,13 @@ func (x *TaskSpec) GetExclusive() bool {
 func (x *TaskSpec) GetStrict() bool {
 	if x != nil {
 		return x.Strict
+	}
+	return false
+}
+
+func (x *TaskSpec) GetKicksDoubles() bool {
+	if x != nil {
+		return x.KicksDoubles
 	}
 	return false
 }
@@ -2738,7 +2748,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\fscanned_jobs\x18\x02 \x01(\x04R\vscannedJobs\x12&\n" +
 	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\x12\x14\n" +
 	"\x05bound\x18\x04 \x01(\tR\x05bound\x124\n" +
-	"\bwarnings\x18\x05 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xa6\x03\n" +
+	"\bwarnings\x18\x05 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\"\xcb\x03\n" +
 	"\bTaskSpec\x126\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x1e.holdfast.manage.v1.TaskActionR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -2752,7 +2762,8 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x06as_new\x18\n" +
 	" \x01(\bR\x05asNew\x12\x1c\n" +
 	"\texclusive\x18\v \x01(\bR\texclusive\x12\x16\n" +
-	"\x06strict\x18\f \x01(\bR\x06strict\"\xae\x01\n" +
+	"\x06strict\x18\f \x01(\bR\x06strict\x12#\n" +
+	"\rkicks_doubles\x18\r \x01(\bR\fkicksDoubles\"\xae\x01\n" +
 	"\x10StartTaskRequest\x120\n" +
 	"\x04spec\x18\x01 \x01(\v2\x1c.holdfast.manage.v1.TaskSpecR\x04spec\x12\x1d\n" +
 	"\n" +

@@ -41,7 +41,9 @@ const (
 type SchedulesClient interface {
 	// Creates a schedule or replaces its definition, and creates the queue if necessary. An existing
 	// schedule keeps its counters and stays paused if it was. It also keeps its next tick, unless
-	// the timing changes.
+	// the timing changes. The guards cron_either_day, cron_weekday_numbers, delay_beyond_ttl and, in
+	// a .fifo queue, job_without_group apply unless the stored schedule meets them too. The guard
+	// schedule_has_twin applies to a new schedule.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue also_enqueues
 	PutSchedule(ctx context.Context, in *PutScheduleRequest, opts ...grpc.CallOption) (*PutScheduleResponse, error)
@@ -66,7 +68,8 @@ type SchedulesClient interface {
 	// Options: permission=manage queue_field=queue
 	ResumeSchedule(ctx context.Context, in *ResumeScheduleRequest, opts ...grpc.CallOption) (*ResumeScheduleResponse, error)
 	// Enqueues the job now, even during a pause. Ticks and counters do not change, and no_overlap
-	// applies. RESOURCE_EXHAUSTED: the queue is full.
+	// applies. So do the guards delay_beyond_ttl and, in a .fifo queue, job_without_group.
+	// RESOURCE_EXHAUSTED: the queue is full.
 	// Idempotency: with a request_id, a repeat returns the first answer.
 	// Options: permission=manage queue_field=queue also_enqueues
 	RunSchedule(ctx context.Context, in *RunScheduleRequest, opts ...grpc.CallOption) (*RunScheduleResponse, error)
@@ -175,7 +178,9 @@ func (c *schedulesClient) PreviewSchedule(ctx context.Context, in *PreviewSchedu
 type SchedulesServer interface {
 	// Creates a schedule or replaces its definition, and creates the queue if necessary. An existing
 	// schedule keeps its counters and stays paused if it was. It also keeps its next tick, unless
-	// the timing changes.
+	// the timing changes. The guards cron_either_day, cron_weekday_numbers, delay_beyond_ttl and, in
+	// a .fifo queue, job_without_group apply unless the stored schedule meets them too. The guard
+	// schedule_has_twin applies to a new schedule.
 	// Idempotency: a repeat changes nothing, so a program can call this at every start.
 	// Options: permission=manage queue_field=queue also_enqueues
 	PutSchedule(context.Context, *PutScheduleRequest) (*PutScheduleResponse, error)
@@ -200,7 +205,8 @@ type SchedulesServer interface {
 	// Options: permission=manage queue_field=queue
 	ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error)
 	// Enqueues the job now, even during a pause. Ticks and counters do not change, and no_overlap
-	// applies. RESOURCE_EXHAUSTED: the queue is full.
+	// applies. So do the guards delay_beyond_ttl and, in a .fifo queue, job_without_group.
+	// RESOURCE_EXHAUSTED: the queue is full.
 	// Idempotency: with a request_id, a repeat returns the first answer.
 	// Options: permission=manage queue_field=queue also_enqueues
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)

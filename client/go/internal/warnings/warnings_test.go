@@ -34,7 +34,7 @@ func TestWarningTakesOneLine(t *testing.T) {
 
 func TestHeaderListsOnlyWhatTheServerShouldReject(t *testing.T) {
 	policy := NewPolicy(true, []string{"later, DELAY_BEYOND_TTL,"})
-	codes := strings.Split(policy.HeaderValue(), ",")
+	codes := strings.Split(policy.Headers()[rejectHeader], ",")
 	for kind, want := range map[Kind]bool{
 		JobWithoutGroup: true, DelayBeyondTtl: false, FollowUpDropped: false, TinyDuration: false,
 	} {
@@ -42,7 +42,14 @@ func TestHeaderListsOnlyWhatTheServerShouldReject(t *testing.T) {
 			t.Errorf("%s is wrong in %q", kind.Code, codes)
 		}
 	}
-	if got := NewPolicy(false, nil).HeaderValue(); got != "" {
-		t.Errorf("the default rejects %q", got)
+	if got := NewPolicy(false, nil).Headers(); len(got) > 0 {
+		t.Errorf("the default sends %q", got)
+	}
+}
+
+func TestHeaderAcceptsOnlyWellFormedCodes(t *testing.T) {
+	policy := NewPolicy(false, []string{"later, DELAY_BEYOND_TTL,", "no\ncode"})
+	if got := policy.Headers()[acceptHeader]; got != "later,delay_beyond_ttl" {
+		t.Errorf("got %q", got)
 	}
 }

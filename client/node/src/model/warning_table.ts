@@ -161,9 +161,9 @@ export const WARNING_KINDS = {
     fromServer: true,
     rejectable: true,
     guard: true,
-    text: "The queue has had a worker in the last hour. Its waiting and later jobs would go" +
-      " to its subscribers instead. Subscribe to another queue, and have the producers " +
-      "enqueue there.",
+    text: "The queue seems to have had a worker in the last hour. Its waiting and later " +
+      "jobs would go to its subscribers instead. Subscribe to another queue, and have " +
+      "the producers enqueue there.",
   },
   subscriber_removed: {
     fromServer: true,

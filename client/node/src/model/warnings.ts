@@ -29,7 +29,10 @@ export class Warnings extends WarningLog {
   private readonly rejects: boolean;
 
   constructor({ warnings, silenceWarnings, accept }: WarningOptions) {
-    super(optional(toCodes, silenceWarnings, 'silenceWarnings'), optional(toCodes, accept, 'accept'));
+    super(
+      optional(toCodes, silenceWarnings, 'silenceWarnings'),
+      optional(toCodes, accept, 'accept'),
+    );
     // Other text could make the header invalid.
     this.accepted = [...this.silenced].filter((code) => /^\w+$/.test(code)).join();
     const mode = warnings ?? (process.env.HOLDFAST_WARNINGS?.trim().toLowerCase() || 'warn');

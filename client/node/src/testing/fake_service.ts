@@ -140,7 +140,8 @@ export class FakeService implements Service {
         this.find(queue);
         const buried = state.list(queue, JobState.BURIED);
         const takesDelayed =
-          from === KickFrom.DELAYED || (from === KickFrom.BURIED_ELSE_DELAYED && buried.length === 0);
+          from === KickFrom.DELAYED ||
+          (from === KickFrom.BURIED_ELSE_DELAYED && buried.length === 0);
         const all = takesDelayed ? state.list(queue, JobState.DELAYED) : buried;
         const kicked = all.slice(0, maxJobs);
         for (const job of kicked) state.kick(job);

@@ -174,8 +174,8 @@ export class FakeState {
   /** Lets a follow-up take the key of its job, which is done. */
   passKey(job: StoredJob, { queue, spec, joins }: OutboxEntry): void {
     if (queue !== job.queue || spec.dedupKey !== job.spec.dedupKey || joins) return;
-    const content = ({ body = [], attributes = {}, group = '' }: JobSpec): string =>
-      JSON.stringify([[...body], attributes, group]);
+    const content = ({ body, attributes = {}, group = '' }: JobSpec): string =>
+      JSON.stringify([body?.toString('hex') ?? '', attributes, group]);
     const waits = fromDuration(spec.delay) > 0 || spec.runAt !== undefined;
     if (waits || content(spec) !== content(job.spec)) this.endWindow(job);
   }

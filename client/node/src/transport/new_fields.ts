@@ -20,6 +20,7 @@ import type { PutScheduleRequest } from '../generated/holdfast/schedule/v1/sched
 import type { PutSubscriberRequest } from '../generated/holdfast/push/v1/push';
 import type { Queue } from '../generated/holdfast/v1/queue';
 import type { ReserveRequest } from '../generated/holdfast/v1/holdfast';
+import type { ResumeQueueRequest } from '../generated/holdfast/v1/holdfast';
 import type { RotateSubscriberSecretRequest } from '../generated/holdfast/push/v1/push';
 import type { SendMessageRequest } from '../generated/holdfast/v1/settle';
 import type { Step } from '../generated/holdfast/v1/job';
@@ -219,6 +220,13 @@ function inPurgeQueueRequest(m: PurgeQueueRequest, known: number): Found {
   return undefined;
 }
 
+function inResumeQueueRequest(m: ResumeQueueRequest, known: number): Found {
+  if (known < 10 && m.onlyHolds) {
+    return { name: 'onlyHolds', level: 10, field: 'only_holds' };
+  }
+  return undefined;
+}
+
 function inUpdateQueueRequest(m: UpdateQueueRequest, known: number): Found {
   if (m.queue) {
     const found = inQueue(m.queue, known);
@@ -364,6 +372,7 @@ export const BY_METHOD: Partial<Record<string, (m: object, known: number) => Fou
   peek: inPeekRequest,
   listJobs: inListJobsRequest,
   purgeQueue: inPurgeQueueRequest,
+  resumeQueue: inResumeQueueRequest,
   updateQueue: inUpdateQueueRequest,
   listGroups: inListGroupsRequest,
   updateGroup: inUpdateGroupRequest,

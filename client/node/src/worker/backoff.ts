@@ -66,7 +66,10 @@ export function waitMs(backoff: Backoff, failures: number, random: () => number)
 }
 
 /** The server's wait after the job's next failure, without jitter. */
-function serverWaitMs(job: Job, { backoffMin, backoffMax, multiplierPercent }: RetryPolicy): number {
+function serverWaitMs(
+  job: Job,
+  { backoffMin, backoffMax, multiplierPercent }: RetryPolicy,
+): number {
   const growth = ((multiplierPercent || 200) / 100) ** job.countedFailures;
   const ms = fromDuration(backoffMin) * Math.min(growth, Number.MAX_SAFE_INTEGER);
   return Math.min(ms, fromDuration(backoffMax) || rules.LONGEST_BACKOFF_MS);
@@ -87,7 +90,10 @@ export class RetryRules {
   /** The failure of a job that must not start, as happens when its last attempt ended a worker. */
   failureIfSpent({ failures }: Job): Verdict | undefined {
     if (failures < (this.options.maxAttempts || Infinity)) return undefined;
-    return { kind: 'fail', error: new Error(`it has used up its attempts, with ${failures} failures`) };
+    return {
+      kind: 'fail',
+      error: new Error(`it has used up its attempts, with ${failures} failures`),
+    };
   }
 
   /**
@@ -102,7 +108,8 @@ export class RetryRules {
       policy = await this.policyOf(job.queue);
     }
     const failures = job.countedFailures + 1;
-    if (failures + job.countedLosses >= (policy?.retryPolicy.maxAttempts || Infinity)) return verdict;
+    if (failures + job.countedLosses >= (policy?.retryPolicy.maxAttempts || Infinity))
+      return verdict;
     if (failures >= (policy?.attemptsMax ?? (this.options.maxAttempts || Infinity))) {
       return { kind: 'bury', error: verdict.error, isExhausted: true };
     }
@@ -111,7 +118,8 @@ export class RetryRules {
 
   /** False if it depends on a policy that cannot be read. */
   async isLastAttempt({ queue, countedFailures, countedLosses }: Job): Promise<boolean> {
-    const { attemptsMax = this.options.maxAttempts || Infinity, retryPolicy } = (await this.policyOf(queue)) ?? {};
+    const { attemptsMax = this.options.maxAttempts || Infinity, retryPolicy } =
+      (await this.policyOf(queue)) ?? {};
     // Losses count only toward the queue's limit.
     const limit = Math.min(attemptsMax, (retryPolicy?.maxAttempts || Infinity) - countedLosses);
     return countedFailures + 1 >= limit;

@@ -250,29 +250,29 @@ test('a touch shows the cancel', async () => {
   assert.equal(job.signal.aborted, true);
 });
 
-test('only a strict batch waits for a duplicate', async () => {
-  const key = { dedupKey: 'key' };
-  const earlier = await client.enqueue('sync', 0, key);
-  for (const [name, total] of Object.entries({ plain: 1, strict: 2 })) {
-    const strict = name === 'strict';
-    const batch = client.batch('sync', name, { strict });
+test('a batch waits for a duplicate', async () => {
+  for (const name of ['plain', 'strict']) {
+    const key = { dedupKey: name };
+    const earlier = await client.enqueue('sync', 0, key);
+    const batch = client.batch('sync', name, { strict: name === 'strict' });
     assert.equal(await batch.add(0, key), earlier);
     await Promise.all([batch.add(1), batch.close()]);
     const info = await client.getBatch('sync', name);
-    assert.deepEqual([batch.duplicates, info.strict, info.total], [1, strict, total]);
-    assert.equal((await all(client.listJobs('sync', 'ready', { batch: name }))).length, total);
+    assert.deepEqual([batch.duplicates, info.strict, info.total], [1, true, 2]);
+    assert.equal((await all(client.listJobs('sync', 'ready', { batch: name }))).length, 2);
   }
   await client.batch('sync', 'strict', { strict: true }).close();
   const third = client.batch('sync', 'third', { strict: true });
-  await assert.rejects(third.add(0, key), { reason: 'JOB_IN_OTHER_BATCH' });
+  await assert.rejects(third.add(0, { dedupKey: 'plain' }), { reason: 'JOB_IN_OTHER_BATCH' });
   await assert.rejects(third.close(), { reason: 'BATCH_INCOMPLETE' });
 });
 
 test('a server that ignores strict is named', async (t) => {
   const call = client.service.call.bind(client.service);
-  t.mock.method(client.service, 'call', (method, { batch, ...request }) =>
-    call(method, { ...request, batch: batch && { ...batch, strict: false } }),
-  );
+  t.mock.method(client.service, 'call', async (method, request) => ({
+    ...(await call(method, request)),
+    strict: false,
+  }));
   for (const attempt of [
     () => client.batch('old', 'b', { strict: true }).add(0),
     () => client.batch('old', 'b', { strict: true }).close(),

@@ -124,7 +124,7 @@ test('Retry, Return and Bury do what they say', async () => {
   assert.equal((await client.getQueue('fates')).counts.buried, 1);
 });
 
-test('a job is buried after maxAttempts, unless its queue has a policy', async () => {
+test("a job is buried at the lower of its worker's and its queue's limits", async () => {
   await client.enqueue('poison', {});
   await client.updateQueue('strict', { retryPolicy: { maxAttempts: 2 } });
   await client.enqueue('strict', {});
@@ -137,9 +137,10 @@ test('a job is buried after maxAttempts, unless its queue has a policy', async (
   await work(['poison', 'strict'], handler, buried, { maxAttempts: 3, backoff: 10 });
   const reasons = [];
   for (const queue of ['poison', 'strict']) {
-    for await (const job of client.listJobs(queue, 'buried')) reasons.push(job.buriedReason);
+    for await (const job of client.listJobs(queue, 'buried'))
+      reasons.push(`${job.buriedReason} ${job.failures}`);
   }
-  assert.deepEqual(reasons, ['worker', 'attempts']);
+  assert.deepEqual(reasons, ['attempts 3', 'attempts 2']);
 });
 
 test('a handler that blocks the event loop for longer than its lease runs once', async () => {

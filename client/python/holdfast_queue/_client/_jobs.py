@@ -60,12 +60,11 @@ def kick(
         try:
             response = client.call("Kick", queue=queue, max_jobs=step, **fields)
         except HoldfastError as error:
+            # An error would hide that earlier calls have kicked jobs.
             if not kicked or error.reason != REJECTED:
                 raise
             client._warnings.warn("kick_doubles_job", queue, "The other jobs stay buried.")
             break
-        if skipped := response.skipped_doubles:
-            client._warnings.warn("kick_doubles_job", queue, f"Jobs that stay buried: {skipped}.")
         kicked += response.kicked_jobs
         if response.kicked_jobs < step:
             break

@@ -147,6 +147,12 @@ def _in_purge_queue_request(m: Any, known: int) -> tuple[str, int] | None:
     return None
 
 
+def _in_resume_queue_request(m: Any, known: int) -> tuple[str, int] | None:
+    if known < 10 and m.only_holds:
+        return "only_holds", 10
+    return None
+
+
 def _in_update_queue_request(m: Any, known: int) -> tuple[str, int] | None:
     if m.HasField("queue") and (found := _in_queue(m.queue, known)):
         return found
@@ -259,6 +265,7 @@ BY_METHOD: dict[str, Callable[[Any, int], tuple[str, int] | None]] = {
     "Peek": _in_peek_request,
     "ListJobs": _in_list_jobs_request,
     "PurgeQueue": _in_purge_queue_request,
+    "ResumeQueue": _in_resume_queue_request,
     "UpdateQueue": _in_update_queue_request,
     "ListGroups": _in_list_groups_request,
     "UpdateGroup": _in_update_group_request,

@@ -108,9 +108,9 @@ WARNING_KINDS = {
         "separate match."),
     "work_queue_becomes_topic": WarningKind(
         True, True, True,
-        "The queue has had a worker in the last hour. Its waiting and later jobs would go"
-        " to its subscribers instead. Subscribe to another queue, and have the producers "
-        "enqueue there."),
+        "The queue seems to have had a worker in the last hour. Its waiting and later "
+        "jobs would go to its subscribers instead. Subscribe to another queue, and have "
+        "the producers enqueue there."),
     "subscriber_removed": WarningKind(
         True, True, True,
         "The change drops a subscriber or one of its headers. A dropped subscriber would "

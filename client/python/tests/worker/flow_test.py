@@ -254,22 +254,22 @@ class CancelTest(NodeTest):
 
 
 class BatchTest(NodeTest):
-    def test_only_a_strict_batch_waits_for_a_duplicate(self) -> None:
-        earlier = self.hf.enqueue(self.queue, 0, dedup_key="key")
-        for name, strict, total in (("plain", False, 1), ("strict", True, 2)):
-            with self.hf.batch(self.queue, name, strict=strict) as batch:
-                self.assertEqual(batch.add(0, dedup_key="key"), earlier)
+    def test_a_batch_waits_for_a_duplicate(self) -> None:
+        for name in ("plain", "strict"):
+            earlier = self.hf.enqueue(self.queue, 0, dedup_key=name)
+            with self.hf.batch(self.queue, name, strict=name == "strict") as batch:
+                self.assertEqual(batch.add(0, dedup_key=name), earlier)
                 batch.add(1)
             info = self.hf.get_batch(self.queue, name)
-            self.assertEqual((batch.duplicates, info.strict, info.total), (1, strict, total))
-            self.assertEqual(len(list(self.hf.list_jobs(self.queue, "ready", batch=name))), total)
+            self.assertEqual((batch.duplicates, info.strict, info.total), (1, True, 2))
+            self.assertEqual(len(list(self.hf.list_jobs(self.queue, "ready", batch=name))), 2)
         self.hf.batch(self.queue, "strict", strict=True).close()
 
         async def adopt() -> None:
             batch = AsyncClient(self.hf).batch(self.queue, "third", strict=True)
             self.assertTrue(await batch.open())
             with self.assertRaisesRegex(HoldfastError, "JOB_IN_OTHER_BATCH"):
-                await batch.add(0, dedup_key="key")
+                await batch.add(0, dedup_key="plain")
             with self.assertRaisesRegex(HoldfastError, "BATCH_INCOMPLETE"):
                 await batch.close()
             self.assertEqual(batch.duplicates, 0)
@@ -295,8 +295,10 @@ class BatchTest(NodeTest):
         call = self.hf.call
 
         def older(method: str, **fields: Any) -> Any:
-            fields.get("batch", {}).pop("strict", None)
-            return call(method, **fields)
+            response = call(method, **fields)
+            if method == "GetBatch":
+                response.strict = False
+            return response
 
         with mock.patch.object(self.hf, "call", older):
             for attempt in (

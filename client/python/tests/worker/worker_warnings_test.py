@@ -9,7 +9,6 @@ import os
 import runpy
 import signal
 import socket
-import threading
 from typing import Any
 from unittest import mock
 
@@ -19,7 +18,6 @@ from warnings_case import WarningsTest
 from holdfast_queue import (
     AsyncClient,
     Bury,
-    HoldfastError,
     Job,
     RateLimit,
     Retry,
@@ -27,7 +25,6 @@ from holdfast_queue import (
     Skip,
     Snooze,
     WaitTimeout,
-    Worker,
 )
 from holdfast_queue._worker._worker_checks import check_connections
 

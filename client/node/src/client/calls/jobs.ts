@@ -159,12 +159,12 @@ export async function kick(
     try {
       response = await client.service.call('kick', request);
     } catch (error) {
+      // An error would hide that earlier calls have kicked jobs.
       if (kicked === 0 || (error as HoldfastError).reason !== 'WARNING_REJECTED') throw error;
       client.warningLog.log('kick_doubles_job', name, 'The other jobs stay buried.');
       break;
     }
-    const { kickedJobs, skippedDoubles: skipped } = response;
-    if (skipped) client.warningLog.log('kick_doubles_job', name, `Jobs that stay buried: ${skipped}.`);
+    const { kickedJobs } = response;
     kicked += Number(kickedJobs);
     if (Number(kickedJobs) < step) break;
   }

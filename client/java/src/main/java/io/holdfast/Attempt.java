@@ -125,6 +125,7 @@ final class Attempt {
   /** Starts over with a new object, because an abandoned handler may still use the old one. */
   void repeatAlone() {
     Job<?> fresh = binding.newJob(job.info());
+    fresh.settler = job.settler;
     fresh.onReport = job.onReport;
     fresh.logTail.set(job.logTail.get());
     job = fresh;

@@ -169,19 +169,13 @@ public sealed class JobQueue permits TypedQueue {
 
   /** An error would hide that earlier steps have kicked jobs, so a guard then only logs. */
   private long kickOnce(KickRequest request, boolean hasKicked) {
-    Warnings warnings = client.calls.warnings;
     try {
-      var response = client.call(HoldfastGrpc.getKickMethod(), request);
-      if (response.getSkippedDoubles() > 0) {
-        warnings.log(WarningKind.KICK_DOUBLES_JOB, name,
-            "Jobs that stay buried: " + response.getSkippedDoubles() + ".");
-      }
-      return response.getKickedJobs();
+      return client.call(HoldfastGrpc.getKickMethod(), request).getKickedJobs();
     } catch (HoldfastException error) {
       if (!hasKicked || !error.is(ErrorReason.WARNING_REJECTED)) {
         throw error;
       }
-      warnings.log(WarningKind.KICK_DOUBLES_JOB, name, "The other jobs stay buried.");
+      client.calls.warnings.log(WarningKind.KICK_DOUBLES_JOB, name, "The other jobs stay buried.");
       return 0;
     }
   }

@@ -26,6 +26,7 @@ import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.PurgeQueueRequest;
 import io.holdfast.v1.Queue;
 import io.holdfast.v1.ReserveRequest;
+import io.holdfast.v1.ResumeQueueRequest;
 import io.holdfast.v1.SendMessageRequest;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.UpdateGroupRequest;
@@ -53,6 +54,7 @@ final class NewFields {
         : request instanceof PeekRequest m ? in(m, known)
         : request instanceof ListJobsRequest m ? in(m, known)
         : request instanceof PurgeQueueRequest m ? in(m, known)
+        : request instanceof ResumeQueueRequest m ? in(m, known)
         : request instanceof UpdateQueueRequest m ? in(m, known)
         : request instanceof ListGroupsRequest m ? in(m, known)
         : request instanceof UpdateGroupRequest m ? in(m, known)
@@ -233,6 +235,13 @@ final class NewFields {
   private static int in(PurgeQueueRequest m, int known) {
     if (known < 6 && m.getForgetDedupKeys()) {
       return 6;
+    }
+    return 0;
+  }
+
+  private static int in(ResumeQueueRequest m, int known) {
+    if (known < 10 && m.getOnlyHolds()) {
+      return 10;
     }
     return 0;
   }

@@ -79,9 +79,9 @@ enum WarningKind {
           + "never match. For a prefix, use prefixes (--match-prefix). Give each attribute a "
           + "separate match."),
   WORK_QUEUE_BECOMES_TOPIC("work_queue_becomes_topic", true, true, true,
-      "The queue has had a worker in the last hour. Its waiting and later jobs would go"
-          + " to its subscribers instead. Subscribe to another queue, and have the producers "
-          + "enqueue there."),
+      "The queue seems to have had a worker in the last hour. Its waiting and later "
+          + "jobs would go to its subscribers instead. Subscribe to another queue, and have "
+          + "the producers enqueue there."),
   SUBSCRIBER_REMOVED("subscriber_removed", true, true, true,
       "The change drops a subscriber or one of its headers. A dropped subscriber would "
           + "get no further jobs, not even those that wait for it. To add a subscriber, "

@@ -140,7 +140,7 @@ class CallWarningsTest extends WithWarnings {
     await(() -> !jobs.enqueue("rival", job -> job.dedupKey("taken")).duplicate());
     assertEquals(1, jobs.kick(5));
     assertEquals(1, counts().getBuried());
-    assertEquals(1, log.with("Jobs that stay buried: 1.").size());
+    assertEquals(1, log.with("1 job stays buried.").size());
   }
 
   @Test

@@ -65,18 +65,15 @@ class CancelsAndBatchesTest extends WithNode {
   }
 
   @Test
-  void onlyStrictBatchAdoptsDuplicates() {
+  void batchAdoptsDuplicates() {
     NewJob keyed = NewJob.of(1).dedupKey("k");
     long id = hf.enqueue(queue, keyed).id();
-    Batch loose = hf.batch(queue, "loose");
-    Batch strict = hf.batch(queue, "strict").strict();
-    for (Batch batch : List.of(loose, strict)) {
-      batch.addAll(List.of(keyed, 2));
-      assertEquals(1, batch.duplicates());
-    }
-    assertEquals(List.of(1L, 2L), List.of(loose.info().getTotal(), strict.info().getTotal()));
+    Batch batch = hf.batch(queue, "plain");
+    batch.addAll(List.of(keyed, 2));
+    assertEquals(1, batch.duplicates());
+    assertEquals(2, batch.info().getTotal());
     var members = ListJobsRequest.newBuilder().setQueue(queue).setState(JobState.JOB_STATE_READY)
-        .setFilter(JobFilter.newBuilder().setBatch("strict"));
+        .setFilter(JobFilter.newBuilder().setBatch("plain"));
     assertEquals(id, hf.call(HoldfastGrpc.getListJobsMethod(), members.build()).getJobs(0).getId());
 
     Batch late = hf.batch(queue, "late").strict();

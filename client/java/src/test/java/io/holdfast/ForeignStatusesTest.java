@@ -99,12 +99,12 @@ class ForeignStatusesTest extends WithJobsHandler {
   }
 
   @Test
-  void unreadPolicyDoesNotLetTheWorkersLimitBuryTheJob() {
+  void workersLimitAppliesAlthoughAProxyHidesThePolicy() {
     failOnceWhilePolicyIsHiddenBy(Status.PERMISSION_DENIED);
   }
 
   @Test
-  void unavailableNodeDoesNotLetTheWorkersLimitBuryTheJob() {
+  void workersLimitAppliesAlthoughAnOutageHidesThePolicy() {
     failOnceWhilePolicyIsHiddenBy(OUTAGE);
   }
 
@@ -117,7 +117,7 @@ class ForeignStatusesTest extends WithJobsHandler {
         assertTrue(job.attempt() > 1);
       }).build().start();
       await(() -> worker.status().ended().get(Ending.DONE) + counts().getBuried() == 1);
-      assertEquals(0, counts().getBuried());
+      assertEquals(1, counts().getBuried());
     }
   }
 

@@ -57,8 +57,12 @@ class GroupsAndTopicsTest extends WithNode {
   @Test
   void eachSubscriberGetsTheJobsThatMatch() {
     Subscription all = Subscription.queue("audit");
-    hf.subscribe(queue, Subscription.queue("billing").name("bills")
-        .match("type", "paid", "x*").matchPrefix("type", "refund.").match("shop", "eu"));
+    Subscription bills = Subscription.queue("billing").name("bills")
+        .match("type", "paid", "x*").matchPrefix("type", "refund.").match("shop", "eu");
+    expectReason("WARNING_REJECTED", () -> hf.subscribe(queue, bills));
+    try (Client client = Client.builder(node.endpoint()).accept("filter_is_plain_text").build()) {
+      client.subscribe(queue, bills);
+    }
     assertEquals(hf.subscribe(queue, all), hf.subscribe(queue, all));
     hf.enqueueAll(queue, Stream.of("paid", "xy", "refund.full", "Paid")
         .map(type -> NewJob.of(type).attribute("type", type).attribute("shop", "eu")).toList());

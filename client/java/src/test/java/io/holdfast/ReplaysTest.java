@@ -387,7 +387,7 @@ class ReplaysTest extends WithWorkflow {
   void enqueueThatEachReplayRepeatsIsLogged() {
     try (var log = new Log()) {
       drain(job -> {
-        hf.enqueue("mail", NewJob.of("twice").dedupKey("ends during the sleep"));
+        hf.enqueue("mail", NewJob.of(System.nanoTime()).dedupKey("ends during the sleep"));
         job.sleep(DAYS);
         return "done";
       });

@@ -49,7 +49,7 @@ class TestClockTest {
     Instant first = node.now();
     List<Long> hours = new CopyOnWriteArrayList<>();
     hf.enqueue("q", NewJob.of("").delay(Duration.ofDays(1)));
-    DrainResult result = node.drain(worker(0, job -> {
+    DrainResult result = node.drain(worker(Integer.MAX_VALUE, job -> {
       hours.add(Duration.between(first, node.now()).toHours());
       if (hours.size() <= 3) {
         fail(job);
@@ -104,7 +104,7 @@ class TestClockTest {
   }
 
   private void expectLimit(String text, DrainOptions options) {
-    Worker worker = worker(0, TestClockTest::fail);
+    Worker worker = worker(Integer.MAX_VALUE, TestClockTest::fail);
     DrainException error = assertThrows(DrainException.class, () -> node.drain(worker, options));
     assertTrue(error.getMessage().contains(text), error.getMessage());
     assertEquals(1, error.result().left());

@@ -35,7 +35,8 @@ abstract class WithJobsHandler extends WithNode {
 
   /** Sets a policy without waits. */
   void allowAttempts(int attempts) {
-    hf.updateQueue(queue, q -> q.setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(attempts))
+    var policy = RetryPolicy.newBuilder().setBackoffMin(Times.toProto(Duration.ZERO));
+    hf.updateQueue(queue, q -> q.setRetryPolicy(policy.setMaxAttempts(attempts))
         .setKeepFinished(Times.toProto(Duration.ofHours(1))));
   }
 

@@ -91,7 +91,7 @@ class WorkerTest extends WithNode {
   }
 
   @Test
-  void queuePolicyOverridesTheWorkers() {
+  void workersLimitAppliesWithAndWithoutAQueuePolicy() {
     WorkerBuilder failing =
         worker(job -> Verdict.retry("attempt " + job.attempt())).backoff(Duration.ZERO);
     try (Worker worker = failing.maxAttempts(2).build().start()) {
@@ -99,17 +99,16 @@ class WorkerTest extends WithNode {
     }
     hf.updateQueue(queue, q -> q.setRetryPolicy(RetryPolicy.newBuilder().setMaxAttempts(3)));
     failing.build().start();
-    expectFailure("x", "attempt 3");
+    expectFailure("x", "attempt 2");
   }
 
   @Test
-  void policyWithOnlyTheLongestBackoffOverridesTheWorkers() {
+  void workersLimitAppliesUnderAPolicyWithoutOne() {
     RetryPolicy endless =
         RetryPolicy.newBuilder().setBackoffMax(Times.toProto(Duration.ofHours(1))).build();
     hf.updateQueue(queue, q -> q.setRetryPolicy(endless));
-    worker(job -> job.attempt() < 3 ? Verdict.retry("early") : Verdict.bury("attempt 3"))
-        .maxAttempts(1).build().start();
-    expectFailure("x", "attempt 3");
+    worker(job -> Verdict.retry("attempt " + job.attempt())).maxAttempts(1).build().start();
+    expectFailure("x", "attempt 1");
   }
 
   @Test
