@@ -29,6 +29,7 @@ holdfast_package(
         "//server/engine/codec",
         "//server/frontend/sqs",
         "//server/net/http_client:values",
+        "//server/services/push",
         "//server/services/push/http:rules",
         "//server/services/push/rpc",
         "//server/services/push/settings",

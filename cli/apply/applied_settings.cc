@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
+#include "cli/flags/label_flags.h"
 #include "queue/model/labels.h"
 #include "queue/model/state_hash.h"
 

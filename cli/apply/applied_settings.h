@@ -19,8 +19,6 @@
 
 namespace holdfast {
 
-inline constexpr char kAppliedLabel[] = "holdfast:applied";
-
 struct AppliedSetting {
   std::string section;  // such as "schedule nightly"
   std::string key;

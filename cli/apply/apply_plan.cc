@@ -19,6 +19,7 @@
 #include "cli/apply/sqs_section.h"
 #include "cli/apply/stored_setup.h"
 #include "cli/apply/url_screen.h"
+#include "cli/flags/label_flags.h"
 #include "cli/flags/node_checks.h"
 #include "cli/push/push_requests.h"
 #include "queue/model/group_record.h"

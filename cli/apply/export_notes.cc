@@ -17,6 +17,7 @@
 #include "proto/holdfast/auth/v1/auth.pb.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 #include "server/auth/permissions.h"
+#include "server/services/push/subscriber_label.h"
 
 namespace holdfast {
 namespace {
@@ -125,7 +126,9 @@ void ExportNotes::AddPush(const std::string& queue, const push::v1::PushSettings
     signing_.push_back(queue);
   }
   if (std::any_of(settings.subscribers().begin(), settings.subscribers().end(),
-                  [](const auto& each) { return HasKeyInPath(SplitUrl(each.url())); })) {
+                  [](const auto& each) {
+                    return HasKeyInPath(SplitUrl(each.url())) && !IsSubscriberLabel(each.url());
+                  })) {
     with_keys_in_paths_.push_back(queue);
   }
   if (HasKeptValues(section)) with_kept_values_.push_back(queue);
@@ -141,7 +144,7 @@ std::vector<std::string> ExportNotes::Lines(Client* client) const {
                 "show " +
                     (signing_.size() == 1 ? ShellWord(signing_.front()) : "QUEUE") + " --secrets",
                 &lines);
-  AddExportLine("header values, or credentials and queries of URLs, of", with_kept_values_,
+  AddExportLine("header values, or secret parts of URLs, of", with_kept_values_,
                 "For another cluster, replace each keep with {env: NAME} or {file: PATH}", &lines);
   if (!perhaps_iron_.empty() && !CheckNodeKnowsNewerPush("ironmq", client).ok()) {
     AddExportLine("whether IronMQ's API made", perhaps_iron_,

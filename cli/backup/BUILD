@@ -12,7 +12,6 @@ holdfast_package(
         "//base:pure",
         "//base/warnings",
         "//cli",
-        "//cli/apply",
         "//client",
         "//proto/google/rpc",
         "//proto/holdfast/backup/v1:backup",

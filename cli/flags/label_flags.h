@@ -15,6 +15,9 @@
 
 namespace holdfast {
 
+// Records the settings that `holdfast apply` has set (cli/apply/applied_settings.h).
+inline constexpr char kAppliedLabel[] = "holdfast:applied";
+
 void AddExpectedRevision(CLI::App* command, uint64_t* revision);
 
 class LabelFlags {

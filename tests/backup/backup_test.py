@@ -335,22 +335,25 @@ class Queues(Case):
         server.call("Delete", leases=[lost.lease])
         channel = self.enterContext(grpc.insecure_channel(server.address))
 
-        def forward(method: str) -> Any:
+        def forward(service: str, method: str) -> Any:
             def handle(request: bytes, context: Any) -> Any:
                 # The list of ready jobs has been read by now, so no list shows the job.
                 if (method == "ListJobs"
                         and v1.ListJobsRequest.FromString(request).state == v1.JOB_STATE_RESERVED):
                     server.call("Release", leases=[running.lease], delay={})
                 try:
-                    return channel.unary_unary(f"/holdfast.v1.Holdfast/{method}")(request)
+                    return channel.unary_unary(f"/{service}/{method}")(request)
                 except grpc.RpcError as error:
                     context.set_trailing_metadata(error.trailing_metadata())
                     return context.abort(error.code(), error.details())
             return grpc.unary_unary_rpc_method_handler(handle)
 
-        methods = {name: forward(name) for name in ("GetQueue", "ListJobs", "Peek", "Enqueue")}
-        proxy = grpc.server(concurrent.futures.ThreadPoolExecutor(),
-                            [grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods)])
+        services = {"holdfast.v1.Holdfast": ("GetQueue", "ListJobs", "Peek", "Enqueue"),
+                    "holdfast.v1.Admin": ("GetNodeInfo",)}
+        proxy = grpc.server(concurrent.futures.ThreadPoolExecutor(), [
+            grpc.method_handlers_generic_handler(service,
+                                                 {name: forward(service, name) for name in names})
+            for service, names in services.items()])
         port = proxy.add_insecure_port("127.0.0.1:0")
         proxy.start()
         self.addCleanup(proxy.stop, None)

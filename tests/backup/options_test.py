@@ -65,6 +65,7 @@ def options_of(queue):
 
 # A queue for each option, because a row stores some options only if they are set, and one with all.
 QUEUES = {**{option.name: [option] for option in OPTIONS}, "all": OPTIONS}
+QUEUES["group_runs"] = QUEUES["group_failure"] + QUEUES["group_runs"]  # runs change its default
 
 
 class Options(unittest.TestCase):
@@ -112,9 +113,10 @@ class Options(unittest.TestCase):
 
         # A restore keeps the options of a running queue, whichever one it has.
         for option in OPTIONS:
-            other.call("UpdateQueue", queue=message("all", [option]), update_mask={"paths": ["*"]})
+            own = QUEUES[option.name]
+            other.call("UpdateQueue", queue=message("all", own), update_mask={"paths": ["*"]})
             lab.run("backup", "restore", "backup", "--endpoint", other.address, "--queue", "all")
-            self.expect(other, "a second restore", {"all": [option]})
+            self.expect(other, "a second restore", {"all": own})
 
     def test_command_line_sets_and_shows_every_option(self):
         def queue(*words):

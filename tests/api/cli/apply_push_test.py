@@ -117,9 +117,10 @@ class ApplyPushTest(ApplyCase):
         tenant = self.token("b", "inspect:q,manage:q,work:q")
         self.apply(queues, "--prune", "--all", HOLDFAST_TOKEN=tenant)
         self.assertEqual(self.schedules(), ["other:s"])
-        export = self.cli("export", env={"HOLDFAST_TOKEN": self.token("c", "inspect:q")}).stdout
-        self.assertNotRegex(export, "HIDDEN|other")
-        self.assert_matches(export, HOLDFAST_TOKEN=tenant)
+        export = self.cli("export", env={"HOLDFAST_TOKEN": self.token("c", "inspect:q")})
+        self.assertNotRegex(export.stdout, "HIDDEN|other|/jobs")
+        self.assertNotIn("look secret", export.stderr)
+        self.assert_matches(export.stdout, HOLDFAST_TOKEN=tenant)
 
 
 if __name__ == "__main__":

@@ -128,7 +128,7 @@ class ExportTest(ApplyCase):
         of_cluster = ["the placement settings and pins", "the tokens, with their limits"]
         self.assertEqual(self.omissions(), [
             "the signing secrets of hooks",
-            "header values, or credentials and queries of URLs, of hooks",
+            "header values, or secret parts of URLs, of hooks",
             "the pauses of own",
             "the pauses of the schedules plain:s",
             "the cluster's default retry policy, which applies to fan, hooks, plain",
