@@ -70,6 +70,10 @@ complete NEW/1 , tale key=k unique=naming
 // Few enough to collide. They differ in the bits that a KeyNote keeps.
 uint64_t FewDigests(Prng* prng) { return prng->Between(1, 2) << 8; }
 
+LogDuration SomeSeconds(Prng* prng, uint64_t least, uint64_t most) {
+  return LogDuration::Seconds(static_cast<int64_t>(prng->Between(least, most)));
+}
+
 }  // namespace
 
 const Job* RandomDefaults::JobThat(const std::function<bool(const Job&)>& fits) {
@@ -107,7 +111,7 @@ void RandomDefaults::VaryKey(JobSpec* spec) {
   if (prng_.Chance(3, 4)) spec->on_repeat = OnRepeat::kKeep;
   (prng_.Chance(1, 2) ? spec->payload_digest : spec->content_digest) = FewDigests(&prng_);
   // Such a job waits for longer than the default window.
-  if (prng_.Chance(1, 4)) spec->delay = LogDuration::Seconds(prng_.Between(1, 4) * 500);
+  if (prng_.Chance(1, 4)) spec->delay = SomeSeconds(&prng_, 500, 2000);
 }
 
 void RandomDefaults::VaryOptions(PutQueueOptionsCommand* put) {
@@ -135,7 +139,7 @@ void RandomDefaults::Guard(EnqueueCommand* enqueue, Command* command) {
     rejects.accepted = static_cast<uint32_t>(prng_.Below(1 << kWarningCauses));
   }
   if (request.has_digest() && !request.in_slot() && prng_.Chance(1, 2)) {
-    request.lifetime = LogDuration::Seconds(prng_.Between(301, 900));
+    request.lifetime = SomeSeconds(&prng_, 301, 900);
     for (JobSpec& spec : enqueue->jobs) spec.content_digest = FewDigests(&prng_);
   }
 }
@@ -160,7 +164,7 @@ void RandomDefaults::RepeatKey(const Job& job, CommandBody* body) {
   spec.content_digest = prng_.Chance(1, 2) ? 0 : FewDigests(&prng_);
   if (job.state == JobState::kDelayed && job.due > oracle_.now() && job.delay > LogDuration()) {
     const LogDuration left = std::min(job.due - oracle_.now(), job.delay);
-    spec.delay = std::max(LogDuration(), left - LogDuration::Seconds(prng_.Between(0, 7)));
+    spec.delay = std::max(LogDuration(), left - SomeSeconds(&prng_, 0, 7));
   }
   EnqueueCommand enqueue = {QueueOf(job), {spec}};
   if (prng_.Chance(1, 5)) enqueue.batch = BatchChange{Intern("n" + std::to_string(prng_.Below(9)))};

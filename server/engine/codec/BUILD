@@ -17,6 +17,7 @@ holdfast_package(
     spare_units = 2,
     test_deps = [
         "//queue/testing",
+        "//server/engine/testing:golden_level10",
         "//server/engine/testing:golden_level7",
         "//server/engine/testing:golden_level8",
         "//server/engine/testing:random_values",

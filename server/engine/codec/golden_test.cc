@@ -1,7 +1,7 @@
 // The stored bytes of fixed values, against testdata/golden_v<level>.txt: lines of a name and hex.
 // Those bytes are in people's logs and stores. A line never changes; a new version of something
 // adds lines to the file of its feature level (FORMAT.md, "Changing the format"). The values of
-// levels 7 and 8 are in testing/golden_level*.h.
+// levels 7, 8 and 10 are in testing/golden_level*.h.
 //
 // With HOLDFAST_WRITE_GOLDEN=DIRECTORY the test writes what it made there.
 
@@ -27,6 +27,7 @@
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/codec/step_codec.h"
+#include "server/engine/testing/golden_level10.h"
 #include "server/engine/testing/golden_level7.h"
 #include "server/engine/testing/golden_level8.h"
 
@@ -707,7 +708,7 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   for (Lines (*part)() :
        {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6,
         &GroupCommands, &HistoryLines, &SeriesLines, &RevisionAndLateCommands,
-        &GoldenLevel7Commands, &GoldenLevel8Commands, &SlotCommands}) {
+        &GoldenLevel7Commands, &GoldenLevel8Commands, &SlotCommands, &GoldenLevel10Commands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
@@ -717,6 +718,8 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
     made[FeatureLevel(7)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GoldenLevel8Rows(GoldenJob()))
     made[FeatureLevel(8)][name] = Hex(bytes);
+  for (const auto& [name, bytes] : GoldenLevel10Rows(GoldenJob()))
+    made[FeatureLevel(10)][name] = Hex(bytes);
   for (const auto& [name, bytes] : RequestContentRows())
     made[kLevelOfRequestContents][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);

@@ -100,8 +100,12 @@ TEST(Provenance, RoundTripsAndIsStrict) {
     const auto decoded = DecodeProvenance(bytes);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     EXPECT_TRUE(*decoded == provenance) << i;
+    // A restore key has no flag, so the bytes before it can be a provenance too.
+    Provenance unrestored = provenance;
+    unrestored.envelope.restore_key = {};
     for (size_t size = 1; size < bytes.size(); ++size) {
-      EXPECT_FALSE(DecodeProvenance(bytes.substr(0, size)).ok()) << size;
+      const std::string cut = bytes.substr(0, size);
+      EXPECT_EQ(DecodeProvenance(cut).ok(), cut == EncodeProvenance(unrestored)) << size;
     }
     EXPECT_FALSE(DecodeProvenance(bytes + '\0').ok());
   }
@@ -123,6 +127,27 @@ TEST(Payload, DigestIsXxh3For64Bits) {
   // From the reference implementation: these numbers are stored, so they must never change.
   EXPECT_EQ(PayloadDigest(""), 0x2d06800538d394c2u);
   EXPECT_EQ(PayloadDigest("abc"), 0x78af5f94892f3950u);
+}
+
+TEST(Payload, ContentLeavesOutOnlyTracesAndProvenance) {
+  const PayloadView plain = {.attributes = {{"to", "ann"}}, .dedup_key = "k", .body = "hello"};
+  const uint64_t content = PayloadDigest(Encode(plain));
+  EXPECT_EQ(ContentDigest(Encode(plain)), 0u);
+  EXPECT_EQ(ContentDigest("\xff"), 0u);
+  // Logged results depend on this list.
+  for (const char* name : {"traceparent", "tracestate", "baggage", "b3", "uber-trace-id",
+                           "X-Amzn-Trace-Id", "sentry-trace", "x-b3-spanid", "x-datadog-origin"}) {
+    PayloadView traced = plain;
+    traced.attributes.insert(traced.attributes.begin(), {name, "1"});
+    EXPECT_EQ(ContentDigest(Encode(traced)), content) << name;
+    traced.attributes[1].value = "bob";
+    EXPECT_NE(ContentDigest(Encode(traced)), content) << name;
+  }
+  const std::string provenance = EncodeProvenance({.envelope = {.sender = "app"}});
+  const PayloadView bare = {.attributes = {}, .dedup_key = {}, .body = "hello"};
+  PayloadView sent = bare;
+  sent.provenance = provenance;
+  EXPECT_EQ(ContentDigest(Encode(sent)), PayloadDigest(Encode(bare)));
 }
 
 }  // namespace

@@ -85,7 +85,7 @@ TEST(JobRow, IsStrict) {
                  [](const std::string& row) { return DecodeJobRow(JobId(1), row).status(); });
   }
   std::string row = EncodeJobRow(Job());
-  for (const char state : {'\x04', '\x0f', '\x40', '\xf0'}) {
+  for (const char state : {'\x04', '\x0f', '\x44', '\xf8'}) {
     row[1] = state;
     EXPECT_FALSE(DecodeJobRow(JobId(1), row).ok());
   }
@@ -174,14 +174,18 @@ TEST(SmallRow, EveryKindRoundTripsAndIsStrict) {
 TEST(DedupRows, RoundTripAndAreStrict) {
   RandomValues random(5);
   for (int i = 0; i < 300; ++i) {
-    const DedupRecord record = {QueueId(random.Number()), "k" + std::string(random.Bytes(254)),
-                                JobId(random.Number()), random.Time()};
+    const DedupRecord record = {QueueId(random.Number()),
+                                "k" + std::string(random.Bytes(254)),
+                                JobId(random.Number()),
+                                random.Time(),
+                                random.Time(),
+                                KeyNote::Unpack(i % 2 == 0 ? 0 : random.Number())};
     const auto by_key = DecodeDedupRow(record.queue, record.key, EncodeDedupRow(record));
     ASSERT_TRUE(by_key.ok()) << by_key.status();
     EXPECT_TRUE(Same(*by_key, record));
     const auto by_time =
         DecodeDedupIndexRow(record.queue, {record.expires.micros(), record.job.value()},
-                            EncodeDedupIndexRow(record.key));
+                            EncodeDedupIndexRow(record.key, record.window_end, record.note));
     ASSERT_TRUE(by_time.ok()) << by_time.status();
     EXPECT_TRUE(Same(*by_time, record));
     ExpectStrict(EncodeDedupRow(record), [](const std::string& bytes) {
@@ -191,6 +195,8 @@ TEST(DedupRows, RoundTripAndAreStrict) {
   EXPECT_FALSE(DecodeDedupIndexRow(QueueId(1), {}, "").ok());
   EXPECT_FALSE(DecodeDedupIndexRow(QueueId(1), {}, "\x01").ok()) << "a dedup key is not empty";
   EXPECT_FALSE(DecodeDedupIndexRow(QueueId(1), {}, "\x02k").ok());
+  EXPECT_FALSE(DecodeDedupIndexRow(QueueId(1), {}, {"\x03\x01\x00k", 4}).ok()) << "an empty note";
+  EXPECT_FALSE(DecodeDedupIndexRow(QueueId(1), {}, "\x04\x01\x01k").ok());
 }
 
 TEST(AppliedRow, RoundTripsAndIsStrict) {

@@ -16,6 +16,18 @@ holdfast_library(
 )
 
 holdfast_library(
+    name = "golden_level10",
+    srcs = ["golden_level10.cc"],
+    hdrs = ["golden_level10.h"],
+    deps = [
+        ":golden_level7",
+        "//base:pure",
+        "//queue",
+        "//server/engine/codec",
+    ],
+)
+
+holdfast_library(
     name = "golden_level7",
     srcs = ["golden_level7.cc"],
     hdrs = ["golden_level7.h"],

@@ -177,7 +177,7 @@ class Neighbourhood {
     if (prng_->Chance(1, 2)) options.dead_letter_queue = "c";
     if (prng_->Chance(1, 2)) options.keep_finished = LogDuration::Seconds(1) + Millis(100'000);
     if (prng_->Chance(1, 4)) options.max_bytes = 1 + prng_->Below(2000);
-    options.cancel_mode = static_cast<CancelMode>(prng_->Below(2));
+    options.cancel_mode = static_cast<CancelMode>(prng_->Below(3));
     options.back_after_attempts = prng_->Below(3);
     options.group_balance = prng_->Chance(1, 2) ? 2 : 0;
     options.keep_finished_max_jobs = 1 + prng_->Below(20);

@@ -83,6 +83,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.is_cancelled = prng_.Chance(1, 16);
   if (prng_.Chance(1, 8)) job.tie = static_cast<BatchTie>(prng_.Below(4));
   job.has_own_ttl = prng_.Chance(1, 8);
+  job.has_lapsed = prng_.Chance(1, 8);
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -192,7 +193,8 @@ QueueRecord RandomValues::Queue() {
                                  Time(),
                                  static_cast<RetimingStage>(prng_.Below(5)),
                                  {Number(), Number()},
-                                 Time()};
+                                 Time(),
+                                 prng_.Chance(1, 2)};
   }
   if (record.options.max_rate.none()) return record;
   record.total_failed = Number();
@@ -393,6 +395,7 @@ RequestIdentity RandomValues::Request() {
     case 1:
       request = {SessionId(), 0, 0, prng_.Next(), prng_.Next() | 1};
       if (prng_.Chance(1, 2)) request.lifetime = LogDuration::Micros(prng_.Between(0, 299'999'999));
+      if (prng_.Chance(1, 8)) request.lifetime = kSeriesLifetimeMax;
       if (request.digest_high % 8 == 0) {
         request.sequence = request.digest_low;
         request.lifetime = kSeriesLifetimeMax;
@@ -434,6 +437,7 @@ JobSpec RandomValues::Spec(std::string_view payload) {
   if (prng_.Chance(1, 8)) job.max_delay = Duration();
   // End of generated code.
   job.buried = prng_.Chance(1, 4);
+  if (prng_.Chance(1, 16)) job.restore_key = GroupName();
   if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(4));
   if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
   if (prng_.Chance(1, 4)) {
@@ -459,6 +463,38 @@ RandomValues::EncodableCommand RandomValues::Enqueue() {
   return out;
 }
 
+Rejections RandomValues::RejectionsFor(const CommandBody& body) {
+  const bool is_enqueue = std::holds_alternative<EnqueueCommand>(body);
+  const bool names_jobs = std::holds_alternative<DeleteJobCommand>(body) ||
+                          std::holds_alternative<KickJobsCommand>(body);
+  Rejections rejects;
+  if ((is_enqueue || names_jobs || std::holds_alternative<KickCommand>(body)) &&
+      prng_.Chance(1, 8)) {
+    rejects.causes = static_cast<uint32_t>(prng_.Between(1, (1 << kRejectableCauses) - 1));
+    rejects.is_dry_run = names_jobs && prng_.Chance(1, 2);
+  }
+  if (!is_enqueue || prng_.Chance(3, 4)) return rejects;
+  rejects.is_guarded = prng_.Chance(2, 3);
+  rejects.is_whole = prng_.Chance(1, 2);
+  if (rejects.is_guarded) rejects.accepted = Number32() % (1 << kWarningCauses);
+  return rejects;
+}
+
+void RandomValues::SetSwitch(CommandBody* any) {
+  const bool on = prng_.Chance(1, 4);
+  const auto set = [on]([[maybe_unused]] auto& body) {
+    if constexpr (requires { body.accepts_lapsed; }) body.accepts_lapsed = on;
+    if constexpr (requires { body.backs_off; }) body.backs_off = on;
+    if constexpr (requires { body.is_exhausted; }) body.is_exhausted = on;
+    if constexpr (requires { body.skips_doubles; }) body.skips_doubles = on;
+    if constexpr (requires { body.ends_only_holds; }) body.ends_only_holds = on;
+    if constexpr (requires { body.awaits_leases; }) body.awaits_leases = on;
+    if constexpr (requires { body.extends_ttl; }) body.extends_ttl = on;
+    if constexpr (requires { body.keeps_order; }) body.keeps_order = on;
+  };
+  std::visit(set, *any);
+}
+
 RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
   if (kind == 0) {
     EncodableCommand enqueue = Enqueue();
@@ -472,10 +508,14 @@ RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
     if (prng_.Chance(1, 8)) body.existence = Existence::kRequire;
     if (prng_.Chance(1, 16)) body.revision = QueueRevision(Number());
     body.has_typed_payloads = prng_.Chance(1, 8);
+    enqueue.command.rejects = RejectionsFor(enqueue.command.body);
     return enqueue;
   }
-  return {{Request(), kind < 25 ? Body(kind) : RowCommand(kind), prng_.Chance(1, 10) ? "a,b*" : ""},
-          {}};
+  Command command = {Request(), kind < 25 ? Body(kind) : RowCommand(kind),
+                     prng_.Chance(1, 10) ? "a,b*" : ""};
+  command.rejects = RejectionsFor(command.body);
+  SetSwitch(&command.body);
+  return {std::move(command), {}};
 }
 
 CommandBody RandomValues::RowCommand(size_t kind) {
@@ -619,7 +659,7 @@ CommandBody RandomValues::Body(size_t kind) {
     case 6:
       return Touch();
     case 7:
-      return BuryCommand{Leases(), priority(), failure()};
+      return BuryCommand{Leases(), priority(), failure(), static_cast<LeaseRule>(prng_.Below(2))};
     case 8:
       return ReturnUndeliveredCommand{Leases()};
     case 9:

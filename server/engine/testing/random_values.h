@@ -80,6 +80,8 @@ class RandomValues {
   TouchCommand Touch();
   // Often 0, and often valid.
   uint32_t KeepSeconds();
+  Rejections RejectionsFor(const CommandBody& body);
+  void SetSwitch(CommandBody* any);
   CommandBody Body(size_t kind);
   CommandBody RowCommand(size_t kind);  // for the catalog, a schedule, the outbox or a push
   std::string_view ValidName();

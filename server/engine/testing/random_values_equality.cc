@@ -26,7 +26,7 @@ auto Fields(const JobSpec& v) {
   // Generated from queue/model/job_fields.toml (equality). Do not edit.
   return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.dedup_window, v.buried,
                   v.dedup_scope, v.on_repeat, v.group, v.max_delay, v.keep_seconds, v.past,
-                  v.payload_size_bytes, v.payload_digest);
+                  v.restore_key, v.payload_size_bytes, v.payload_digest);
   // End of generated code.
 }
 auto Fields(const Job& v) {
@@ -42,7 +42,7 @@ auto Fields(const ItemOutcome& v) {
                   v.is_outbox_entry, v.is_cancelled);
 }
 auto Fields(const DedupRecord& v) {
-  return std::tie(v.queue, v.key, v.job, v.expires, v.window_end);
+  return std::tie(v.queue, v.key, v.job, v.expires, v.window_end, v.note);
 }
 auto Fields(const PushRow& v) { return std::tie(v.version, v.settings, v.hash); }
 auto Fields(const CatalogWrite& v) { return std::tie(v.key, v.value, v.version); }
@@ -103,7 +103,7 @@ bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
 }
 bool SameBody(const DeleteCommand& a, const DeleteCommand& b) {
   return SameLists(a.leases, b.leases) && a.results == b.results && a.rule == b.rule &&
-         a.worker == b.worker;
+         a.worker == b.worker && a.accepts_lapsed == b.accepts_lapsed;
 }
 bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
   return a.jobs == b.jobs && a.reserved == b.reserved && a.keep_seconds == b.keep_seconds &&
@@ -112,14 +112,15 @@ bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
          a.delay == b.delay && a.hold == b.hold && a.hold_group == b.hold_group &&
-         a.rule == b.rule && a.failure == b.failure;
+         a.rule == b.rule && a.failure == b.failure && a.backs_off == b.backs_off;
 }
 bool SameBody(const TouchCommand& a, const TouchCommand& b) {
   return SameLists(a.leases, b.leases) && a.lease == b.lease && a.progress == b.progress &&
          a.new_token == b.new_token && a.rule == b.rule;
 }
 bool SameBody(const BuryCommand& a, const BuryCommand& b) {
-  return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure;
+  return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure &&
+         a.rule == b.rule && a.is_exhausted == b.is_exhausted;
 }
 bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand& b) {
   return SameLists(a.leases, b.leases);
@@ -138,17 +139,19 @@ bool SameBody(const ReportCommand& a, const ReportCommand& b) {
 }
 bool SameBody(const KickCommand& a, const KickCommand& b) {
   return a.queue == b.queue && a.bound == b.bound && a.from == b.from &&
-         a.takes_sleepers == b.takes_sleepers;
+         a.takes_sleepers == b.takes_sleepers && a.skips_doubles == b.skips_doubles;
 }
 bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) {
-  return a.jobs == b.jobs && a.steps == b.steps && a.token == b.token;
+  return a.jobs == b.jobs && a.steps == b.steps && a.token == b.token &&
+         a.skips_doubles == b.skips_doubles;
 }
 bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
   return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence &&
-         a.reason == b.reason;
+         a.reason == b.reason && a.ends_only_holds == b.ends_only_holds;
 }
 bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
-  return a.queue == b.queue && a.states == b.states && a.forgets_keys == b.forgets_keys;
+  return a.queue == b.queue && a.states == b.states && a.forgets_keys == b.forgets_keys &&
+         a.awaits_leases == b.awaits_leases;
 }
 bool SameBody(const PutQueueOptionsCommand& a, const PutQueueOptionsCommand& b) {
   return a.queue == b.queue && a.options == b.options && a.fields == b.fields;
@@ -201,7 +204,7 @@ bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
          a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups) && a.result == b.result &&
          a.worker == b.worker && a.steps == b.steps && a.seen_steps == b.seen_steps &&
          a.wait == b.wait && a.unread == b.unread && a.progress == b.progress &&
-         a.successor.has_value() == b.successor.has_value() &&
+         a.is_exhausted == b.is_exhausted && a.successor.has_value() == b.successor.has_value() &&
          (!a.successor.has_value() || (a.successor->job.bytes == b.successor->job.bytes &&
                                        a.successor->steps == b.successor->steps));
 }
@@ -229,7 +232,8 @@ bool SameBody(const DiscardCommand& a, const DiscardCommand& b) {
 }
 bool SameBody(const UpdateGroupCommand& a, const UpdateGroupCommand& b) {
   return a.queue == b.queue && a.group == b.group && a.fields == b.fields &&
-         a.overrides == b.overrides && a.groups_max == b.groups_max;
+         a.overrides == b.overrides && a.groups_max == b.groups_max &&
+         a.keeps_order == b.keeps_order;
 }
 bool SameBody(const PutOutboxCommand& a, const PutOutboxCommand& b) {
   return a.pause == b.pause && a.jobs_max == b.jobs_max && a.bytes_max == b.bytes_max;
@@ -243,7 +247,8 @@ bool SameBody(const FinishBatchCommand& a, const FinishBatchCommand& b) {
 bool SameBody(const ConfigureQueueCommand& a, const ConfigureQueueCommand& b) {
   return a.queue == b.queue && a.presence == b.presence && a.options == b.options &&
          a.fields == b.fields && a.push_version == b.push_version && a.revision == b.revision &&
-         a.push == b.push && a.retimes_ttl == b.retimes_ttl && a.delay_change == b.delay_change;
+         a.push == b.push && a.retimes_ttl == b.retimes_ttl && a.delay_change == b.delay_change &&
+         a.extends_ttl == b.extends_ttl;
 }
 bool SameBody(const SettlePushCommand& a, const SettlePushCommand& b) {
   return SameFields(a.held, b.held) && a.revision == b.revision && a.step == b.step &&
@@ -311,7 +316,7 @@ bool Same(const Job& a, const Job& b) {
          a.undelivered == b.undelivered && a.needs_target == b.needs_target &&
          a.is_letter == b.is_letter && a.awaits_outbox == b.awaits_outbox &&
          a.is_oversized == b.is_oversized && a.is_cancelled == b.is_cancelled && a.tie == b.tie &&
-         a.has_own_ttl == b.has_own_ttl;
+         a.has_own_ttl == b.has_own_ttl && a.has_lapsed == b.has_lapsed;
 }
 bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
 
@@ -365,7 +370,7 @@ bool Same(const SmallRowKey& a, const SmallRowKey& b) {
 }
 
 bool Same(const Command& a, const Command& b) {
-  return SameFields(a.request, b.request) && a.scope == b.scope &&
+  return SameFields(a.request, b.request) && a.scope == b.scope && a.rejects == b.rejects &&
          a.body.index() == b.body.index() &&
          std::visit(
              [&b](const auto& body) {

@@ -40,6 +40,7 @@ Provenance RandomValues::AnyProvenance() {
     if (prng_.Chance(1, 4)) origin.first_started = Time();
   }
   if (prng_.Chance(1, 2)) provenance.envelope = {Bytes(2), Bytes(2), Bytes(2)};
+  if (prng_.Chance(1, 8)) provenance.envelope.restore_key = Bytes(kDedupKeyBytesMax);
   if (prng_.Chance(1, 2)) {
     const BatchCounts counts = {Number(), Number(), Number(), Number()};
     provenance.ended_batch =
@@ -104,6 +105,7 @@ StepView RandomValues::AnyStep() {
 std::string_view RandomValues::EncodedStep() { return kept_.emplace_back(EncodeStep(AnyStep())); }
 
 BatchRow RandomValues::Batch() {
+  const bool is_strict = prng_.Chance(1, 3);
   return {.queue = std::string(Bytes(kQueueNameBytesMax)),
           .name = std::string(Bytes(kBatchNameBytesMax)),
           .state = static_cast<BatchState>(prng_.Below(4)),
@@ -115,9 +117,10 @@ BatchRow RandomValues::Batch() {
           .keep = Duration(),
           .on_success = std::string(Bytes(100)),
           .on_end = std::string(Bytes(100)),
-          .is_strict = prng_.Chance(1, 3),
+          .is_strict = is_strict,
           .failed_members = prng_.Chance(1, 3) ? Number() : 0,
-          .stopping = prng_.Chance(1, 3) ? Number() : 0};
+          .stopping = prng_.Chance(1, 3) ? Number() : 0,
+          .is_strict_by_default = is_strict && prng_.Chance(1, 2)};
 }
 
 BatchChange RandomValues::ChangeOfBatch() {

@@ -93,7 +93,7 @@ TEST(ReadFields, EachPartOfAResultKeepsItsPlace) {
   EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(result)), hex);
 }
 
-TEST(ReadFields, EachFieldOfLevel7RoundTripsAlone) {
+TEST(ReadFields, EachLaterFieldRoundTripsAlone) {
   using Change = void (*)(QueryResult&);
   const Change changes[] = {
       [](QueryResult& r) { r.jobs[0].job.awaits_outbox = true; },
@@ -119,6 +119,10 @@ TEST(ReadFields, EachFieldOfLevel7RoundTripsAlone) {
       [](QueryResult& r) { r.batches[0].is_strict = true; },
       [](QueryResult& r) { r.batches[0].failed_members = 1; },
       [](QueryResult& r) { r.batches[0].stopping = 1; },
+      [](QueryResult& r) { r.jobs[0].job.has_lapsed = true; },
+      [](QueryResult& r) { r.queues[0].options.cancel_mode = CancelMode::kNow; },
+      [](QueryResult& r) { r.queues[0].retiming.Mutable().only_extends = true; },
+      [](QueryResult& r) { r.batches[0].is_strict = r.batches[0].is_strict_by_default = true; },
   };
   int number = 0;
   for (const Change change : changes) {
