@@ -129,6 +129,8 @@ void JobClients::TryEnqueue(const std::shared_ptr<EnqueueRequest>& request, Slot
     const std::string body = BodyOf(request->keys[i]);
     encoder.Add(request->specs[i], {.attributes = {}, .dedup_key = {}, .body = body});
   }
+  // As the API sends them. A shard below kLevelOfGuards drops this.
+  encoder.Reject({.is_guarded = request->number % 4 != 0, .is_whole = request->number % 2 != 0});
   const CallPtr call = BeginCall(OperationKind::kEnqueue);
   engine->Enqueue(
       request->queue, std::move(encoder),
@@ -271,9 +273,10 @@ void JobClients::Settle(const Lease& lease, OperationKind kind, Slot slot, Prng 
   Engine* const engine = around_.engine_at(slot);
   if (engine == nullptr) return;
   const LeaseRefs refs = {{JobId(lease.grant.id), LeaseToken(lease.grant.token)}};
+  const bool accepts_lapsed = random.Chance(1, 2);
   Command command;
   if (kind == OperationKind::kDelete) {
-    command.body = DeleteCommand{refs};
+    command.body = DeleteCommand{.leases = refs, .accepts_lapsed = accepts_lapsed};
   } else if (kind == OperationKind::kRelease) {
     ReleaseCommand release;
     release.leases = refs;
@@ -290,6 +293,7 @@ void JobClients::Settle(const Lease& lease, OperationKind kind, Slot slot, Prng 
   settled.id = lease.grant.id;
   settled.key = lease.grant.key;
   settled.token = lease.grant.token;
+  settled.needs_valid_lease = !accepts_lapsed || !around_.setup->newest_level;
   call->operation.settled.push_back(settled);
   engine->Execute(
       command, [this, call](ExecuteResult result) { OnSettled(call, &result); }, kNoClient);
@@ -317,7 +321,8 @@ void JobClients::Kick(const std::string& queue, Slot slot) {
   Engine* const engine = around_.engine_at(slot);
   if (engine == nullptr) return;
   Command command;
-  command.body = KickCommand{queue, kKickMax, KickFrom::kBuried};
+  command.body = KickCommand{
+      .queue = queue, .bound = kKickMax, .from = KickFrom::kBuried, .skips_doubles = true};
   engine->Execute(
       command, [](const ExecuteResult&) {}, kNoClient);
 }

@@ -43,6 +43,7 @@ constexpr Column kColumns[] = {
     {"missed ticks", &RunStats::missed_ticks},
     {"Completes", &RunStats::completes},
     {"late Completes", &RunStats::late_completes},
+    {"jobs finished after a lapse", &RunStats::lapsed_finishes},
     {"repeated Completes", &RunStats::repeated_completes},
     {"refusals of a full outbox", &RunStats::outbox_refusals},
     {"moves", &RunStats::moves},

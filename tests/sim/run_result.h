@@ -44,6 +44,7 @@ struct RunStats {
   uint64_t missed_ticks = 0;
   uint64_t completes = 0;
   uint64_t late_completes = 0;
+  uint64_t lapsed_finishes = 0;
   uint64_t repeated_completes = 0;
   uint64_t outbox_refusals = 0;
   uint64_t moves = 0;

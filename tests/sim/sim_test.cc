@@ -46,9 +46,9 @@ void ExpectTravel(const RunStats& stats) {
         stats.batch_follow_ups, stats.backups, stats.backed_up_jobs}) {
     EXPECT_GT(common, stats.runs);
   }
-  for (const uint64_t rare :
-       {stats.late_completes, stats.repeated_completes, stats.outbox_refusals, stats.buried_letters,
-        stats.refused_entries, stats.blocked_targets, stats.backed_up_entries, stats.snapshots}) {
+  for (const uint64_t rare : {stats.late_completes, stats.lapsed_finishes, stats.repeated_completes,
+                              stats.outbox_refusals, stats.buried_letters, stats.refused_entries,
+                              stats.blocked_targets, stats.backed_up_entries, stats.snapshots}) {
     EXPECT_GT(rare, 0u);
   }
 }

@@ -295,7 +295,9 @@ std::vector<Violation> CheckStaleTokensFail(const std::vector<Operation>& operat
           add(absl::StrCat("after ", LeaseName(other->grant), " had been handed out"));
         }
         if (GivenUpBefore(seen, story)) add("after it had been given up");
-        if (const int64_t late = LateBy(seen, story, options); late > 0) {
+        const bool may_be_late =
+            seen.operation->kind == OperationKind::kDelete && !seen.settled.needs_valid_lease;
+        if (const int64_t late = LateBy(seen, story, options); late > 0 && !may_be_late) {
           add(absl::StrCat("at least ", late, " us after it had expired"));
         }
         continue;

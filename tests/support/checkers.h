@@ -37,8 +37,9 @@ std::vector<Violation> CheckExactlyOnce(const std::vector<Operation>& operations
 // given twice.
 std::vector<Violation> CheckLeasesDoNotOverlap(const std::vector<Operation>& operations,
                                                const CheckerOptions& options);
-// Nothing succeeds with a lease that had been replaced or had expired, and nothing is deleted that
-// somebody else holds. (Without a lease anybody may delete what nobody holds.)
+// Nothing succeeds with a lease that had been replaced, only a delete with one that had expired
+// (Settled::needs_valid_lease), and nothing is deleted that somebody else holds. (Without a lease
+// anybody may delete what nobody holds.)
 std::vector<Violation> CheckStaleTokensFail(const std::vector<Operation>& operations,
                                             const CheckerOptions& options);
 // What was deleted for sure is never handed out or deleted again.

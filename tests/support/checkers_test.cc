@@ -209,6 +209,14 @@ TEST(Checkers, AnExpiredLeaseMustNotSucceed) {
   }
 }
 
+TEST(Checkers, ALateDeleteCountsUnlessItNeedsAValidLease) {
+  Operation late = Delete(5001, 64, 1);
+  EXPECT_EQ(Rules(Check(With({Enqueue(3000, 4, 64), Reserve(4000, 4, 64, 1), late}))), "");
+  late.settled[0].needs_valid_lease = true;
+  EXPECT_EQ(Rules(Check(With({Enqueue(3000, 4, 64), Reserve(4000, 4, 64, 1), late}))),
+            "a stale token never succeeds; ");
+}
+
 TEST(Checkers, AJobInAHoldIsNobodyElses) {
   const Operation enqueue = Enqueue(3000, 4, 64);
   const Operation hold = Hold(4000, 4, 64, 1);

@@ -57,6 +57,8 @@ struct Settled {
   Ended ended = Ended::kUnknown;
   bool not_found = false;     // refused because the job does not exist
   int64_t expiry_micros = 0;  // touch: the new expiry, as a grant's; 0 unless kOk
+  // Otherwise a delete with a token may come after the expiry, as in the API from level 10 on.
+  bool needs_valid_lease = false;
 };
 
 enum class OperationKind { kEnqueue, kReserve, kDelete, kRelease, kTouch, kBury };

@@ -1,5 +1,6 @@
-// The workloads for rate limits, unique keys, recurring jobs, stream order, series, slots and
-// groups. They start at construction, use separate queues, and report violations to the checker.
+// The workloads for rate limits, unique keys, recurring jobs, stream order, series, slots, groups
+// and safe defaults. They start at construction, use separate queues, and report violations to the
+// checker.
 //
 // Thread-safety: thread-compatible.
 
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "tests/sim/engine/defaults_workload.h"
 #include "tests/sim/engine/group_cap_workload.h"
 #include "tests/sim/engine/group_wake_probe.h"
 #include "tests/sim/engine/group_workload.h"
@@ -29,6 +31,7 @@ class FeatureWorkloads {
         series_(SeriesWorkload::Kind::kSeries, seed + (uint64_t{1} << 61), around),
         slot_(SeriesWorkload::Kind::kSlot, seed + (uint64_t{1} << 60), around),
         naming_(seed + (uint64_t{1} << 57), around),
+        defaults_(seed + (uint64_t{1} << 46), around),
         group_client_(seed + (uint64_t{1} << 62), around),
         cap_client_(seed + (uint64_t{1} << 47), around),
         client_(~seed, std::move(around)) {}
@@ -39,6 +42,7 @@ class FeatureWorkloads {
     series_.Finish();
     slot_.Finish();
     naming_.Finish();
+    defaults_.Finish();
     rates_.Finish();
     unique_.Finish();
     ticks_.Finish();
@@ -51,6 +55,7 @@ class FeatureWorkloads {
     if (!rates_.finished()) return "a worker waits for a token";
     if (!group_wakes_.finished()) return "a worker waits for a group";
     if (!group_caps_.finished()) return "a job waits behind a full group";
+    if (!defaults_.finished()) return "a job waits behind a lease that has lapsed";
     return ticks_.finished() ? nullptr : "a schedule has not caught up";
   }
 
@@ -59,6 +64,7 @@ class FeatureWorkloads {
   SeriesWorkload series_;
   SeriesWorkload slot_;
   NamingWorkload naming_;
+  DefaultsWorkload defaults_;
   PatientClient group_client_;
   PatientClient cap_client_;
   PatientClient client_;

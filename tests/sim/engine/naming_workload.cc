@@ -37,6 +37,7 @@ void NamingWorkload::Step() {
   const JobId id =
       std::next(jobs_.begin(), static_cast<ptrdiff_t>(random.Below(jobs_.size())))->first;
   if (jobs_[id] == JobState::kReserved || random.Chance(1, 2)) {
+    if (id == window_of_ && jobs_[id] != JobState::kReserved) window_of_ = JobId();
     jobs_.erase(id);
     return Require(DeleteJobCommand{{id}, ReservedJobs::kCancel});
   }

@@ -59,7 +59,8 @@ void UniqueWorkload::CheckEnqueued(const JobSpec& spec, const ItemOutcome& item)
   const std::string answer = absl::StrCat(
       "key ", std::string(spec.dedup_key), " gave job ", item.job.value(),
       item.deduplicated ? " as a duplicate" : "", item.replaced ? " as a replacement" : "");
-  if (holder == jobs_.end()) {
+  if (holder == jobs_.end() || holder->second.state == JobState::kBuried) {
+    if (holder != jobs_.end()) holder->second.displaced_key = std::exchange(holder->second.key, {});
     client_->Expect(item.code == OutcomeCode::kOk && !item.deduplicated && !item.replaced,
                     "a key ends with its job", answer);
   } else if (spec.on_repeat == OnRepeat::kReplace && holder->second.state != JobState::kReserved) {
@@ -87,9 +88,7 @@ void UniqueWorkload::Advance(JobId id) {
     jobs_.erase(id);
     Require(DeleteJobCommand{{id}, ReservedJobs::kCancel});
   } else if (job.state == JobState::kBuried) {
-    job.state = JobState::kReady;
-    job.attempts = 0;
-    Require(KickJobsCommand{{id}});
+    Kick(id);
   } else if (job.state != JobState::kReserved) {
     job.state = JobState::kReserved;
     ++job.attempts;
@@ -110,9 +109,38 @@ void UniqueWorkload::Advance(JobId id) {
     Require(release);
   } else {
     job.state = JobState::kBuried;
-    job.key = {};
+    job.key_in_reserve = {};
+    if (job.scope != DedupScope::kDone) job.key = {};
     Require(BuryCommand{lease, std::nullopt});
   }
+}
+
+void UniqueWorkload::Kick(JobId id) {
+  ModelJob& job = jobs_.at(id);
+  const std::string_view key = job.displaced_key;
+  const auto holder = std::ranges::find_if(jobs_, [key](const auto& other) {
+    const bool is_running = other.second.state == JobState::kReserved;
+    return !key.empty() &&
+           (other.second.key == key || (is_running && other.second.key_in_reserve == key));
+  });
+  ModelJob* const other = holder == jobs_.end() ? nullptr : &holder->second;
+  const bool is_taken = other != nullptr && other->state != JobState::kBuried;
+  const KickJobsCommand kick = {.jobs = {id}, .skips_doubles = client_->random().Chance(2, 3)};
+  if (kick.skips_doubles && is_taken && other->key == key) {
+    return client_->Execute(kick, [this, rival = holder->first](const Outcome& outcome) {
+      const ItemOutcome& item = outcome.items.at(0);
+      client_->Expect(item.code == OutcomeCode::kWarningRejected && item.job == rival,
+                      "a kick doubles no job", absl::StrCat("job ", rival.value(), " has the key"));
+      Continue();
+    });
+  }
+  if (!key.empty() && !is_taken) {
+    if (other != nullptr) other->displaced_key = std::exchange(other->key, {});
+    job.key = std::exchange(job.displaced_key, {});
+  }
+  job.state = JobState::kReady;
+  job.attempts = 0;
+  Require(kick);
 }
 
 void UniqueWorkload::Require(const CommandBody& command) {

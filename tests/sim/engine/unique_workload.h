@@ -29,6 +29,7 @@ class UniqueWorkload {
     LeaseToken token = {};
     std::string_view key_in_reserve = {};  // returns if the hand-out is undone
     uint32_t attempts = 0;
+    std::string_view displaced_key = {};  // taken while it was buried; a kick may bring it back
   };
 
   void Continue();
@@ -36,6 +37,7 @@ class UniqueWorkload {
   void Enqueue();
   void CheckEnqueued(const JobSpec& spec, const ItemOutcome& item);
   void Advance(JobId id);
+  void Kick(JobId id);
   // Executes a command that the model says must succeed.
   void Require(const CommandBody& command);
 

@@ -66,6 +66,7 @@ void HistoryJudge::Judge(const AppliedCommand& command) {
       checker_->Fail("history is off by default", absl::StrCat("job ", change.id.value()));
     }
   }
+  leases_.Follow(command);
   JudgeRemovedRecords();
   for (const JobId id : std::exchange(touched_, {})) JudgeVersion(id);
 }
@@ -116,6 +117,7 @@ HistoryJudge::Life* HistoryJudge::Begin(JobId id, std::string_view queue, const 
           .payload_bytes = payload.size(),
           .keep_seconds = spec.keep_seconds,
           .created = now_};
+  life.dedup_key = spec.dedup_key;
   life.now.row.id = id;
   life.now.row.expires = LogTime::Never();
   return &life;
@@ -147,8 +149,24 @@ void HistoryJudge::On(const EnqueueCommand& command) {
   }
 }
 
+// The last job with the key, unless a kick has given the key back to an earlier one.
+JobId HistoryJudge::FindReplaced(const Life& successor) const {
+  for (const AppliedCommand::JobChange& change : applied_->jobs) {
+    const auto found = lives_.find(change.id);
+    if (found == lives_.end() || (change.after.has_value() && !IsHidden(*change.after))) continue;
+    const Life& life = found->second;
+    if (life.now.stage == Stage::kQueued && life.now.row.kicks > 0 &&
+        life.queue == successor.queue && life.dedup_key == successor.dedup_key) {
+      return change.id;
+    }
+  }
+  const auto& last_with_key = queues_.at(successor.queue).last_with_key;
+  const auto last = last_with_key.find(successor.dedup_key);
+  return last == last_with_key.end() ? JobId() : last->second;
+}
+
 void HistoryJudge::Replace(const JobSpec& spec, JobId successor, Life* life) {
-  Life* const earlier = Named(queues_[life->queue].last_with_key[std::string(spec.dedup_key)]);
+  Life* const earlier = Named(FindReplaced(*life));
   if (!Expect(earlier != nullptr, kRecordNeedsEnd, *life, "replaces no job")) return;
   life->keep_seconds = std::max(life->keep_seconds, earlier->keep_seconds);
   if (spec.max_delay != LogDuration()) life->created = earlier->created;
@@ -161,6 +179,7 @@ void HistoryJudge::Edit(JobId edited, JobId successor, Life* life) {
   ++stats_->edits;
   life->batch = std::exchange(old->batch, {});
   life->is_cancelled = old->is_cancelled;
+  life->dedup_key = old->dedup_key;
   for (auto& [key, job] : queues_[life->queue].last_with_key) {
     if (job == edited && HoldsKey(old->now.row)) job = successor;
   }
@@ -231,8 +250,8 @@ void HistoryJudge::On(const KickJobsCommand& /*command*/) {
 void HistoryJudge::On(const DeleteCommand& command) {
   for (size_t i = 0; i < applied_->outcome.items.size(); ++i) {
     if (applied_->outcome.items[i].code == OutcomeCode::kOk) {
-      Finish(command.leases[i], command.results.empty() ? ResultView() : command.results[i],
-             command.worker);
+      Finish(command.leases[i], command.accepts_lapsed ? Lapsed::kCounts : Lapsed::kRefused,
+             command.results.empty() ? ResultView() : command.results[i], command.worker);
     } else if (const auto found = lives_.find(command.leases[i].job);
                found != lives_.end() && found->second.now.stage == Stage::kRecord) {
       ++stats_->late_results;
@@ -242,17 +261,18 @@ void HistoryJudge::On(const DeleteCommand& command) {
 
 void HistoryJudge::On(const CompleteCommand& command) {
   if (applied_->outcome.code == OutcomeCode::kOk && command.mode == CompleteMode::kDelete) {
-    Finish(command.held, command.result, command.worker);
+    Finish(command.held, Lapsed::kCounts, command.result, command.worker);
   }
 }
 
-void HistoryJudge::Finish(const LeaseRef& lease, const ResultView& result,
+void HistoryJudge::Finish(const LeaseRef& lease, Lapsed lapsed, const ResultView& result,
                           std::string_view worker) {
   Life* const life = Named(lease.job);
   if (life == nullptr) return;
   const Job& row = life->now.row;
-  Expect(row.state == JobState::kReserved && row.token == lease.token && now_ < row.due,
-         "only a valid lease gives a result", *life);
+  const bool is_valid = row.state == JobState::kReserved && now_ < row.due;
+  Expect(leases_.MayFinish(lease) && (is_valid || lapsed == Lapsed::kCounts) && !life->is_stopping,
+         "only the last worker gives a result", *life);
   Leave(Ending::kDone,
         {.result = result.kind, .value = std::string(result.value), .worker = std::string(worker)},
         life);
@@ -263,7 +283,12 @@ void HistoryJudge::On(const DeleteJobCommand& command) {
     Life* const life = item.code == OutcomeCode::kJobNotFound ? nullptr : Named(item.job);
     if (life == nullptr || item.code != OutcomeCode::kOk) continue;
     life->keep_seconds = std::max(life->keep_seconds, command.keep_seconds);
-    Leave(Ending::kCancelled, {}, life);
+    const Job& row = life->now.row;
+    const bool waits = row.state == JobState::kReserved && now_ < row.due && !life->group.empty() &&
+                       queues_.at(life->queue).options.group_max_reserved != 0;
+    Expect(item.is_cancelled == waits, "a cancel waits in a limited group", *life);
+    life->is_stopping = waits;
+    if (!waits) Leave(Ending::kCancelled, {}, life);
   }
 }
 
@@ -360,7 +385,7 @@ void HistoryJudge::EndByTime(const std::optional<Job>& after, Life* life) {
   const QueueOptions& options = queues_[life->queue].options;
   if (after.has_value() && after->travel == Travel::kLetter) {
     Leave(Ending::kLetter, {.target = options.dead_letter_queue}, life);
-  } else if (life->is_cancelled && !life->batch.empty()) {
+  } else if (life->is_stopping || (life->is_cancelled && !life->batch.empty())) {
     Leave(Ending::kCancelled, {}, life);
   } else if (Expect(life->now.row.expires <= now_ && options.on_expiry == ExpiryAction::kDelete,
                     kRecordNeedsEnd, *life, "ends without a cause")) {

@@ -28,6 +28,7 @@
 #include "queue/model/queue_options.h"
 #include "queue/model/records.h"
 #include "tests/sim/log_replay.h"
+#include "tests/sim/open_leases.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
 
@@ -64,6 +65,8 @@ class HistoryJudge {
     uint32_t keep_seconds = 0;
     LogTime created = {};
     bool is_cancelled = false;  // with its batch
+    bool is_stopping = false;   // it is cancelled by its id, and ends with its lease
+    std::string dedup_key = {};
     Version now = {};
     JobNote machine_note = {};
     std::vector<Version> versions = {};
@@ -104,11 +107,15 @@ class HistoryJudge {
 
   void NoteQueue(std::string_view queue);
   Life* Begin(JobId id, std::string_view queue, const JobSpec& spec, std::string_view payload);
+  JobId FindReplaced(const Life& successor) const;
   void Replace(const JobSpec& spec, JobId successor, Life* life);
   void Edit(JobId edited, JobId successor, Life* life);
   void JudgeDelay(const JobSpec& spec, const ItemOutcome& item, const Life& life);
   void HandOut(const Grant& grant);
-  void Finish(const LeaseRef& lease, const ResultView& result, std::string_view worker);
+  // `lapsed`: whether a lease that has lapsed counts.
+  enum class Lapsed : uint8_t { kRefused, kCounts };
+  void Finish(const LeaseRef& lease, Lapsed lapsed, const ResultView& result,
+              std::string_view worker);
   void Leave(Ending ending, JobNote note, Life* life);
   void Keep(Life* life);
   // The job that a command has acted on. nullptr if it is of another queue, or after a violation.
@@ -130,6 +137,7 @@ class HistoryJudge {
   RunStats* const stats_;
   std::map<std::string, QueueFacts, std::less<>> queues_;
   std::map<JobId, Life> lives_;
+  OpenLeases leases_;
   LogIndex index_;
   LogTime now_;
 

@@ -196,7 +196,8 @@ void HistoryWorkload::Settle(const LeaseRef& lease) {
   if (choice < 9) {
     Send(CompleteCommand{.held = lease, .result = result, .worker = worker});
   } else {
-    Send(DeleteCommand{.leases = {lease}, .results = {result}, .worker = worker});
+    Send(DeleteCommand{
+        .leases = {lease}, .results = {result}, .worker = worker, .accepts_lapsed = choice < 13});
   }
   // Another result for the same lease.
   if (random_.Chance(1, 8)) Later(kLateResultWithin, [this, lease] { Settle(lease); });

@@ -20,7 +20,7 @@ QueueOptions DrawStageOptions(Prng& random) {
     options.group_max_reserved = 1;
     options.group_failure = random.Chance(2, 3) ? GroupFailure::kWait : GroupFailure::kStop;
   }
-  if (random.Chance(1, 2)) options.cancel_mode = CancelMode::kWait;
+  options.cancel_mode = static_cast<CancelMode>(random.Below(3));
   if (random.Chance(1, 4)) options.keep_finished = LogDuration::Seconds(3600);
   if (random.Chance(1, 8)) options.max_reserved = random.Between(1, 2);
   return options;

@@ -88,7 +88,7 @@ void PipelineWorkload::AddToBatch() {
   if (is_new) {
     batches_.push_back({.queue = random_.Chance(2, 3) ? plan_->stages.front().queue : AnyStage(),
                         .name = workers_->Keep(absl::StrCat("batch-", client_->now().count())),
-                        .strict = random_.Chance(3, 4)});
+                        .strict = random_.Chance(1, 2)});
   }
   const size_t place = is_new ? batches_.size() - 1 : random_.Below(batches_.size());
   const OpenBatch batch = batches_[place];
@@ -132,7 +132,9 @@ void PipelineWorkload::Kick() {
   const Place* job = PickJob(
       [&](const Place& place) { return is_buried(place) && place.member.failed_in != nullptr; });
   if (job == nullptr || random_.Chance(1, 4)) job = PickJob(is_buried);
-  job == nullptr ? Produce() : Send(KickJobsCommand{{job->row.id}});
+  job == nullptr
+      ? Produce()
+      : Send(KickJobsCommand{.jobs = {job->row.id}, .skips_doubles = random_.Chance(1, 2)});
 }
 
 void PipelineWorkload::Cancel() {

@@ -210,7 +210,8 @@ void PushLogJudge::AddCopy(const AddressedJob& copy, PushedJob* job) {
     return SubscriberIn(settings, target) != nullptr;
   };
   Expect(AnyRecentSettings(*job, subscribes), "only subscribers get a job", *job, target);
-  copies_due_.emplace(target, job->body);
+  // A cancelled job logs its statuses, but adds no copies.
+  if (!job->row.is_cancelled) copies_due_.emplace(target, job->body);
 }
 
 void PushLogJudge::JudgeStatus(const SubscriberStatus& status, const PushedJob& job) const {
@@ -269,16 +270,19 @@ void PushLogJudge::JudgeChange(const AppliedCommand::JobChange& change) {
   const bool is_done = settle != nullptr ? settle->step == PushStep::kDone &&
                                                applied_->outcome.code == OutcomeCode::kOk
                                          : std::holds_alternative<DeleteCommand>(body);
-  if (!stays && is_done) {
+  // In a queue that limits its leases, a cancel waits for the end of the lease.
+  const bool is_cancelled = job.row.is_cancelled || std::holds_alternative<DeleteJobCommand>(body);
+  Expect(!job.row.is_cancelled || !stays ||
+             (after.state == JobState::kReserved && after.token == job.row.token),
+         "a cancelled job never returns", job);
+  if (!stays && is_done && !job.row.is_cancelled) {
     JudgeDone(job);
-  } else if (job.is_pending() && (stays ? after.state == JobState::kBuried
-                                        : !std::holds_alternative<DeleteJobCommand>(body))) {
+  } else if (job.is_pending() && (stays ? after.state == JobState::kBuried : !is_cancelled)) {
     JudgeGivingUp(job);
     job.buried_at = job.row.token;
   }
   // A dead letter that has waited for room in the outbox was judged when it was buried.
-  Expect(stays || job.is_pending() || is_done || job.row.awaits_outbox ||
-             std::holds_alternative<DeleteJobCommand>(body),
+  Expect(stays || job.is_pending() || is_done || job.row.awaits_outbox || is_cancelled,
          "a buried job leaves only as a dead letter or by a delete", job);
   job.has_left = !stays;
   if (stays) job.row = after;

@@ -43,14 +43,16 @@ void BatchJudge::Member::Bury() {
     ++failed_in->counts.failed;
   }
   follows_cancel = is_reachable && failed_in->strict;
+  is_spared = false;
 }
 
-bool BatchJudge::Member::Kick() {
+bool BatchJudge::Member::Kick(LogTime created) {
   // A job that is kicked after a cancel is meant to run.
-  follows_cancel = failed_in != nullptr && !failed_in->ended() && !failed_in->cancelled;
-  if (!follows_cancel || !failed_in->strict) return false;
+  follows_cancel = false;
+  if (failed_in == nullptr || failed_in->ended() || failed_in->cancelled) return false;
   --failed_in->counts.failed;
-  *this = {.awaited_by = failed_in};
+  *this = {.awaited_by = failed_in,
+           .is_spared = !failed_in->strict && created < failed_in->created};
   return true;
 }
 
@@ -76,16 +78,17 @@ BatchJudge::Batch* BatchJudge::Find(std::string_view queue, std::string_view nam
 }
 
 BatchJudge::Batch* BatchJudge::OnEnqueue(std::string_view queue, const BatchChange& change,
-                                         const Outcome& outcome) {
+                                         const Outcome& outcome, LogTime now) {
   Batch* batch = Find(queue, change.name);
   const bool closed = batch != nullptr && batch->closed;
   if (closed ? !outcome.items.empty() : outcome.code == OutcomeCode::kBatchClosed) {
     checker_->Fail("only open batches take jobs", std::string(change.name));
   }
-  if (closed) return nullptr;
+  // A whole enqueue that is refused neither opens nor changes its batch.
+  if (closed || (outcome.items.empty() && outcome.code != OutcomeCode::kOk)) return nullptr;
   if (batch == nullptr) {
     batch = &batches_.emplace_back(
-        Batch{.queue = std::string(queue), .name = std::string(change.name)});
+        Batch{.queue = std::string(queue), .name = std::string(change.name), .created = now});
   }
   if (!change.on_success.empty())
     batch->on_success = FollowUpOf(DecodeAddressedJob(change.on_success).value());

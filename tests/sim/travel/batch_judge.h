@@ -36,7 +36,8 @@ class BatchJudge {
     // Of the cancelled members, those that may have expired first, and then count as failed.
     uint64_t overdue = 0;
     uint64_t arriving = 0;  // members in the outbox
-    bool strict = false;
+    LogTime created = {};
+    bool strict = false;  // it has asked for that, so a cancel spares no job. All batches adopt
     bool closed = false;
     bool cancelled = false;
     bool followed = false;  // its follow-ups were added
@@ -50,21 +51,25 @@ class BatchJudge {
     Batch* awaited_by = nullptr;  // an outbox entry joins it on arrival
     Batch* failed_in = nullptr;
     bool follows_cancel = false;  // of `failed_in`
+    bool is_spared = false;       // by a cancel of `awaited_by`, which has adopted it
 
     void Join(Batch* batch);
     void Bury();
     // It was buried. True if a batch waits for it again.
-    bool Kick();
+    bool Kick(LogTime created);
     void Leave(MemberEnd end);
+    // The batch that keeps others from adopting the job while it runs; nullptr if there is none.
+    Batch* owner() const { return follows_cancel ? failed_in : awaited_by; }
     // The batch whose cancel would delete the job; nullptr if there is none.
-    Batch* cancelled_with() const { return follows_cancel ? failed_in : awaited_by; }
+    Batch* cancelled_with() const { return is_spared ? nullptr : owner(); }
     bool is_batch_cancelled() const;
   };
 
   BatchJudge(RaftChecker* checker, RunStats* stats) : checker_(checker), stats_(stats) {}
 
   // Returns the batch that the accepted jobs join; nullptr if the command was refused.
-  Batch* OnEnqueue(std::string_view queue, const BatchChange& change, const Outcome& outcome);
+  Batch* OnEnqueue(std::string_view queue, const BatchChange& change, const Outcome& outcome,
+                   LogTime now);
   void OnCancel(const CancelBatchCommand& command);
   void OnQueueDeleted(std::string_view queue);
   // The command has taken effect. Returns its batch; nullptr after a violation.

@@ -37,6 +37,15 @@ bool SettlesLeases(const CommandBody& body) {
          std::holds_alternative<ReleaseCommand>(body);
 }
 
+bool IsLeaseValid(const LeaseRef& lease, const Job& row, LogTime now) {
+  return row.state == JobState::kReserved && row.token == lease.token && now < row.due;
+}
+
+// The queues of these runs have no ttl.
+bool ExpiresBeforeItsTime(const JobSpec& spec) {
+  return spec.ttl != LogDuration() && spec.delay >= spec.ttl && !spec.buried;
+}
+
 // The member never enters its queue.
 void CountAsCancelled(BatchJudge::Batch* batch) {
   if (batch == nullptr) return;
@@ -95,6 +104,7 @@ void TravelJudge::Judge(const AppliedCommand& command) {
       found->second.failures[FailureSlotOf(failure.record.number)] = failure.record;
   }
   for (const JobId job : unburied) JudgeStay(job, waiting);
+  leases_.Follow(command);
 }
 
 // --- Commands that add jobs.
@@ -131,15 +141,19 @@ TravelJudge::Place* TravelJudge::Begin(const JobChange& row, std::string_view pa
 
 void TravelJudge::On(const EnqueueCommand& command) {
   const Outcome& outcome = applied_->outcome;
-  BatchJudge::Batch* const batch = command.batch.has_value()
-                                       ? batches_.OnEnqueue(command.queue, *command.batch, outcome)
-                                       : nullptr;
+  BatchJudge::Batch* const batch =
+      command.batch.has_value()
+          ? batches_.OnEnqueue(command.queue, *command.batch, outcome, applied_->now)
+          : nullptr;
+  Expect(!applied_->decoded.command.rejects.is_whole || outcome.code == OutcomeCode::kOk ||
+             outcome.items.empty(),
+         "a whole enqueue adds all its jobs or none", command.queue);
   for (size_t i = 0; i < outcome.items.size(); ++i) {
     const ItemOutcome& item = outcome.items[i];
     const JobSpec& spec = command.jobs[i];
     if (item.code == OutcomeCode::kInOtherBatch)
       JudgeOtherBatch(command.queue, spec.dedup_key, batch);
-    if (item.deduplicated && batch != nullptr && batch->strict) Adopt(item.job, batch);
+    if (item.deduplicated && batch != nullptr) Adopt(item.job, batch);
     if (item.code != OutcomeCode::kOk || item.deduplicated) continue;
     if (item.replaced) EndReplaced(command.queue, spec.dedup_key, batch);
     const JobChange* const row = FindNewRow(spec.payload_digest);
@@ -157,9 +171,10 @@ void TravelJudge::Adopt(JobId job, BatchJudge::Batch* batch) {
   if (change != nullptr && change->after.has_value()) FollowBurials(*change->after, &place);
   BatchJudge::Member& member = place.member;
   if (member.awaited_by == batch || member.failed_in == batch) return;
-  const BatchJudge::Batch* const earlier = member.cancelled_with();
+  const BatchJudge::Batch* const earlier = member.owner();
   Expect(earlier == nullptr || earlier->ended(), "a job is in one running batch", place.body);
   member.Join(batch);
+  member.is_spared = !batch->strict;
   if (place.row.state == JobState::kBuried) member.Bury();
   ++stats_->adoptions;
 }
@@ -168,11 +183,11 @@ void TravelJudge::JudgeOtherBatch(std::string_view queue, std::string_view key,
                                   const BatchJudge::Batch* batch) {
   const auto is_taken = [&](const auto& entry) {
     const Place& place = entry.second;
-    const BatchJudge::Batch* const other = place.member.cancelled_with();
+    const BatchJudge::Batch* const other = place.member.owner();
     return place.is_queued() && place.queue == queue && place.dedup_key == key &&
            other != nullptr && other != batch && (other->cancelled || !other->ended());
   };
-  Expect(batch != nullptr && batch->strict && std::ranges::any_of(places_, is_taken),
+  Expect(batch != nullptr && std::ranges::any_of(places_, is_taken),
          "only another running batch keeps a duplicate", key);
 }
 
@@ -182,7 +197,7 @@ void TravelJudge::EndReplaced(std::string_view queue, std::string_view key,
     Place* const place = HasLeft(change) ? Named(change.id) : nullptr;
     if (place == nullptr || place->queue != queue || place->dedup_key != key) continue;
     End(place);
-    if (batch != nullptr && batch->strict && place->member.awaited_by == batch) {
+    if (batch != nullptr && place->member.awaited_by == batch) {
       --batch->counts.total;
       place->member = {};
     }
@@ -190,12 +205,26 @@ void TravelJudge::EndReplaced(std::string_view queue, std::string_view key,
   }
 }
 
-void TravelJudge::On(const CompleteCommand& command) {
-  const auto found = places_.find(command.held.job);
-  Place* const held =
-      found != places_.end() && found->second.is_queued() ? &found->second : nullptr;
-  const bool has_lease = held != nullptr && held->row.state == JobState::kReserved &&
-                         held->row.token == command.held.token && applied_->now < held->row.due;
+bool TravelJudge::HasLapsed(const LeaseRef& lease, const Place& place) const {
+  return !IsLeaseValid(lease, place.row, applied_->now) && leases_.MayFinish(lease) &&
+         !place.is_cancelled;
+}
+
+void TravelJudge::UnburyLapsed(Place* place) {
+  const Job& row = place->row;
+  const uint32_t attempts_max = OptionsOf(place->queue).retry.max_attempts;
+  const bool was_last_attempt = row.state == JobState::kReserved && attempts_max != 0 &&
+                                row.failures + row.losses + 1 >= attempts_max;
+  ++stats_->lapsed_finishes;
+  if (row.state != JobState::kBuried && !was_last_attempt && row.expires > applied_->now) return;
+  place->member.Bury();
+  place->member.Kick(row.created);
+}
+
+bool TravelJudge::JudgeOutcome(const CompleteCommand& command, const Place* held) {
+  const bool is_valid = held != nullptr && IsLeaseValid(command.held, held->row, applied_->now);
+  const bool has_lease = is_valid || (held != nullptr && command.mode == CompleteMode::kDelete &&
+                                      HasLapsed(command.held, *held));
   const bool has_room =
       held != nullptr && std::ranges::all_of(command.follow_ups, [&](const AddressedJob& job) {
         return job.queue == held->queue || HasRoom(held->queue, job.queue);
@@ -204,17 +233,28 @@ void TravelJudge::On(const CompleteCommand& command) {
   if (has_lease && held->is_cancelled) {
     Expect(applied_->outcome.code == OutcomeCode::kJobNotFound && !applied_->jobs.empty(),
            "a cancelled job ends with its lease", subject);
-    return;
+    return false;
   }
   if (applied_->outcome.code != OutcomeCode::kOk) {
     ++(has_lease ? stats_->outbox_refusals : stats_->late_completes);
     Expect(!has_lease || !has_room, "Complete needs only a lease and room",
            subject + " is refused");
-    Expect(applied_->jobs.empty(), kAllOrNothing, subject + " is refused, but changes jobs");
-    return;
+    // A lease that is over brings its job up to date.
+    const size_t changed = !is_valid && FindChange(command.held.job) != nullptr ? 1 : 0;
+    Expect(applied_->jobs.size() == changed, kAllOrNothing,
+           subject + " is refused, but changes jobs");
+    return false;
   }
-  if (!Expect(has_lease, "Complete needs a lease", subject)) return;
-  if (!Expect(has_room, "Complete needs room in the outbox", subject)) return;
+  return Expect(has_lease, "Complete needs a lease", subject) &&
+         Expect(has_room, "Complete needs room in the outbox", subject);
+}
+
+void TravelJudge::On(const CompleteCommand& command) {
+  const auto found = places_.find(command.held.job);
+  Place* const held =
+      found != places_.end() && found->second.is_queued() ? &found->second : nullptr;
+  if (!JudgeOutcome(command, held)) return;
+  if (HasLapsed(command.held, *held)) UnburyLapsed(held);
   ++stats_->completes;
   const RequestIdentity& request = applied_->decoded.command.request;
   if (request.has_digest()) completes_.insert(request.digest_low);
@@ -231,7 +271,7 @@ void TravelJudge::On(const CompleteCommand& command) {
                : command.mode == CompleteMode::kFail && change.after->state != JobState::kReserved;
   };
   Expect(std::any_of(applied_->jobs.begin(), applied_->jobs.end(), ends_lease), kAllOrNothing,
-         subject + " does not end the lease as asked");
+         held->body + " does not end its lease as asked");
   if (command.mode != CompleteMode::kDelete) return;
   End(held);
   LeaveBatch(held, MemberEnd::kDone);
@@ -262,6 +302,9 @@ void TravelJudge::AddFollowUp(const AddressedJob& job, const std::string& source
     if (order == Order::kPassesOutbox) ++stats_->own_follow_ups;
     Begin(*queued, job.payload, job.spec.priority)->member.Join(batch);
     Expect(queued->queue == job.queue, "a job arrives in its target", queued->queue);
+    const Job added = queued->after.value_or(Job());
+    Expect(IsBuried(added) == (ExpiresBeforeItsTime(job.spec) || added.is_oversized),
+           "only a job that cannot run arrives buried", queued->queue);
   } else if (batch != nullptr && batch->cancelled && !batch->dropped) {
     CountAsCancelled(batch);
   } else {
@@ -391,9 +434,11 @@ void TravelJudge::Arrive(const Arrival& arrival, const JobChange& row) {
     if (failure.job == row.id) failures[FailureSlotOf(failure.record.number)] = failure.record;
   }
   if (!outbox_entry.is_letter) outbox_entry.failures.clear();
-  if (job.is_oversized) {
+  if (job.is_oversized || (ExpiresBeforeItsTime(arrival.job.spec) && !arrival.is_retry)) {
     const uint32_t slot = FailureSlotOf(job.failure_records.count);
-    Expect(failures[slot].type == "JobTooLarge", "an oversized job has a failure record", body);
+    Expect(IsBuried(job) &&
+               failures[slot].type == (job.is_oversized ? "JobTooLarge" : "DelayBeyondTtl"),
+           "a job that cannot run arrives buried, with a failure record", body);
     outbox_entry.failures[slot] = failures[slot];
   }
   if (outbox_entry.is_retry && job.state == JobState::kDelayed) {
@@ -456,10 +501,19 @@ void TravelJudge::On(const ReserveCommand& /*command*/) {
   for (const Grant& grant : applied_->outcome.grants) Named(grant.job.id);
 }
 
-void TravelJudge::On(const DeleteCommand& /*command*/) {
-  for (const ItemOutcome& item : applied_->outcome.items) {
-    Place* const place = item.code == OutcomeCode::kOk ? Named(item.job) : nullptr;
+void TravelJudge::On(const DeleteCommand& command) {
+  for (size_t i = 0; i < applied_->outcome.items.size(); ++i) {
+    const LeaseRef& lease = command.leases[i];
+    const auto found = places_.find(lease.job);
+    const bool is_lapsed = command.accepts_lapsed && found != places_.end() &&
+                           found->second.is_queued() && HasLapsed(lease, found->second);
+    const bool is_done = applied_->outcome.items[i].code == OutcomeCode::kOk;
+    Expect(is_done || !is_lapsed, "finished work counts", absl::StrCat("job ", lease.job.value()));
+    Place* const place = is_done ? Named(lease.job) : nullptr;
     if (place == nullptr) continue;
+    Expect(is_lapsed || IsLeaseValid(lease, place->row, applied_->now), "a delete needs a lease",
+           place->body);
+    if (is_lapsed) UnburyLapsed(place);
     Expect(!place->is_cancelled, "a cancelled job ends with its lease", place->body + " is done");
     End(place);
     LeaveBatch(place, MemberEnd::kDone);
@@ -481,8 +535,14 @@ void TravelJudge::On(const DeleteJobCommand& /*command*/) {
 }
 
 bool TravelJudge::DefersCancel(const Place& place) const {
-  return place.row.state == JobState::kReserved && applied_->now < place.row.due &&
-         OptionsOf(place.queue).cancel_mode == CancelMode::kWait;
+  if (place.row.state != JobState::kReserved || place.row.due <= applied_->now) return false;
+  const QueueOptions& options = OptionsOf(place.queue);
+  if (options.cancel_mode != CancelMode::kAuto) return options.cancel_mode == CancelMode::kWait;
+  return options.max_reserved != 0 || (!place.group.empty() && options.group_max_reserved != 0);
+}
+
+bool TravelJudge::StopsItsGroup(const Place& place) const {
+  return !place.group.empty() && OptionsOf(place.queue).group_failure == GroupFailure::kStop;
 }
 
 void TravelJudge::DeferCancel(Place* place) {
@@ -540,6 +600,7 @@ void TravelJudge::JudgeChange(const JobChange& change) {
          "a cancelled job never returns", place.body);
   if (place.target.empty()) FollowBurials(after, &place);
   if (place.target.empty() && after.travel == Travel::kLetter) JudgeLetter(after, &place);
+  if (after.awaits_outbox && !place.row.awaits_outbox) JudgeDeath(after, place);
   const std::string where =
       place.target.empty() ? place.queue : LaneName({place.target, place.queue});
   if (change.queue != where)
@@ -552,7 +613,7 @@ void TravelJudge::FollowBurials(const Job& after, Place* place) {
   const bool is_buried = after.state == JobState::kBuried;
   const bool was_buried = place->row.state == JobState::kBuried || after.buries > place->row.buries;
   if (is_buried || was_buried) place->member.Bury();
-  if (was_buried && !is_buried && place->member.Kick()) ++stats_->kicked_members;
+  if (was_buried && !is_buried && place->member.Kick(after.created)) ++stats_->kicked_members;
   place->row.buries = after.buries;
   place->row.state = after.state;
 }
@@ -572,15 +633,21 @@ void TravelJudge::JudgeRemoval(JobId job, Place* place) {
   places_.erase(job);
 }
 
+void TravelJudge::JudgeDeath(const Job& after, const Place& place) {
+  const uint32_t attempts_max = OptionsOf(place.queue).retry.max_attempts;
+  const bool has_cause = after.buried_reason == BuriedReason::kExpired
+                             ? place.row.expires <= applied_->now
+                             : after.buried_reason == BuriedReason::kAttemptsExhausted &&
+                                   attempts_max > 0 && place.row.attempts >= attempts_max;
+  Expect(has_cause, "only dead jobs become letters", place.body);
+  Expect(!StopsItsGroup(place), "a job that stops its group becomes no dead letter", place.body);
+}
+
 void TravelJudge::JudgeLetter(const Job& after, Place* place) {
   const QueueOptions& options = options_[place->queue];
-  const uint32_t attempts_max = options.retry.max_attempts;
-  const bool has_cause = after.buried_reason == BuriedReason::kExpired
-                             ? place->row.expires <= applied_->now
-                             : after.buried_reason == BuriedReason::kAttemptsExhausted &&
-                                   attempts_max > 0 && place->row.attempts >= attempts_max;
-  Expect(has_cause && !options.dead_letter_queue.empty(), "only dead jobs become letters",
-         place->body);
+  // A letter that has waited was judged by the options that its queue had when it began to.
+  if (!place->row.awaits_outbox) JudgeDeath(after, *place);
+  Expect(!options.dead_letter_queue.empty(), "only dead jobs become letters", place->body);
   Expect(!place->is_letter, "letters do not circle", place->body);
   Expect(HasRoom(place->queue, options.dead_letter_queue), "a letter needs room in the outbox",
          place->body);
@@ -602,7 +669,8 @@ void TravelJudge::JudgeStay(JobId job, const std::set<std::string>& waiting) {
   if (place.is_letter) ++stats_->buried_letters;
   if (place.row.awaits_outbox) ++stats_->waiting_letters;
   const bool must_wait = waiting.contains(place.queue) || !HasRoom(place.queue, target);
-  Expect(place.is_letter ? !place.row.awaits_outbox : must_wait && place.row.awaits_outbox,
+  Expect(place.is_letter || StopsItsGroup(place) ? !place.row.awaits_outbox
+                                                 : must_wait && place.row.awaits_outbox,
          "dead jobs become letters", place.body);
 }
 

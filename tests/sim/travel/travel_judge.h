@@ -30,6 +30,7 @@
 #include "queue/model/queue_options.h"
 #include "queue/model/records.h"
 #include "tests/sim/log_replay.h"
+#include "tests/sim/open_leases.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
 #include "tests/sim/travel/batch_judge.h"
@@ -108,6 +109,8 @@ class TravelJudge {
   void On(const DeleteQueueCommand& command);
   void On(const PutQueueOptionsCommand& command);
   void On(const CompleteCommand& command);
+  // False if the command has added no jobs.
+  bool JudgeOutcome(const CompleteCommand& command, const Place* held);
   void On(const MoveCommand& command);
   void On(const DeliverCommand& command);
   void On(const DiscardCommand& command);
@@ -134,6 +137,13 @@ class TravelJudge {
   void Depart(Place* place, std::string_view target);
   void End(Place* place);
   void SendWaitingLetters();
+  // True if the lease is no longer valid, but may still finish the job.
+  bool HasLapsed(const LeaseRef& lease, const Place& place) const;
+  // A lapsed lease finishes the job. If that is buried by now, it counts as kicked.
+  void UnburyLapsed(Place* place);
+  // Whether a failed job stays buried, and becomes no dead letter.
+  bool StopsItsGroup(const Place& place) const;
+  void JudgeDeath(const Job& after, const Place& place);
   // Whether a cancel has to wait for the end of the job's lease.
   bool DefersCancel(const Place& place) const;
   void DeferCancel(Place* place);
@@ -153,6 +163,7 @@ class TravelJudge {
   RaftChecker* const checker_;
   RunStats* const stats_;
   BatchJudge batches_;
+  OpenLeases leases_;
   std::map<JobId, Place> places_;
   std::map<std::string, Life> lives_;  // by body
   std::map<std::string, QueueOptions, std::less<>> options_;

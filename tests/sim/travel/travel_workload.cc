@@ -123,6 +123,7 @@ void TravelWorkload::Add(Role queue, uint64_t jobs, const BatchChange* batch) {
     command.Add(job.spec, job.payload);
   }
   if (batch != nullptr) command.SetBatch(*batch);
+  command.Reject({.is_guarded = random_.Chance(1, 2), .is_whole = random_.Chance(1, 2)});
   client_->Enqueue(queues_[queue], command, Answered());
 }
 
@@ -177,7 +178,9 @@ void TravelWorkload::Work() {
 void TravelWorkload::Settle(const Grant& grant) {
   const uint64_t choice = random_.Below(12);
   if (choice == 0) return;  // the worker dies
-  if (choice == 1) return Send(DeleteCommand{{{grant.job.id, grant.job.token}}});
+  if (choice == 1)
+    return Send(DeleteCommand{.leases = {{grant.job.id, grant.job.token}},
+                              .accepts_lapsed = random_.Chance(2, 3)});
   Complete(grant);
   // Another request for the same lease.
   if (choice == 2) Complete(grant);

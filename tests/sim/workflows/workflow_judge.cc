@@ -63,6 +63,7 @@ void WorkflowJudge::Judge(const AppliedCommand& command, const Machine& machine)
     if (!new_children.contains(step.job)) JudgeStep(command, step);
   }
   for (const AppliedCommand::JobChange& change : command.jobs) TakeChange(command, change, machine);
+  leases_.Follow(command);
   mail_.After(command);
   wakes_.After(command, machine);
   const bool purges = AppliedBody<PurgeQueueCommand>(command) != nullptr ||
@@ -144,7 +145,9 @@ void WorkflowJudge::JudgeComplete(const AppliedCommand& command, const CompleteC
   Expect(!is_valid || command.outcome.code != OutcomeCode::kInvalidArgument,
          "a correct Complete is accepted", member);
   if (command.steps.empty() && EffectiveBody<CompleteCommand>(command) == nullptr) return;
-  Expect(is_valid, kValidLease, member);
+  const bool finishes_late = complete.mode == CompleteMode::kDelete && command.steps.empty() &&
+                             leases_.MayFinish(complete.held);
+  Expect(is_valid || finishes_late, kValidLease, member);
   const bool is_checked = complete.mode == CompleteMode::kSuspend || complete.unread.has_value();
   const bool is_void =
       is_checked && complete.seen_steps != member.steps.size() && !complete.wait.has_value();

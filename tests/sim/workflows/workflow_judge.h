@@ -21,6 +21,7 @@
 #include "queue/model/job.h"
 #include "server/engine/codec/step_codec.h"
 #include "tests/sim/log_replay.h"
+#include "tests/sim/open_leases.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/workflows/mail_judge.h"
 #include "tests/sim/workflows/wake_judge.h"
@@ -91,6 +92,7 @@ class WorkflowJudge {
   const WorkflowPlan* const plan_;
   PatientClient* const client_;
   WorkflowMembers members_;
+  OpenLeases leases_;
   WakeJudge wakes_;
   MailJudge mail_;
   std::map<std::string, Call> calls_;    // by ChildKey
