@@ -46,6 +46,15 @@ class Leases(unittest.TestCase):
         self.assertEqual((node.jobs_left(), node.job(job_id)["failures"]), (1, 1))
         self.assertIn("settled_late", node.log_tail())
 
+    def test_a_late_delete_finishes_a_job_that_its_lease_has_buried(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 1")
+        job_id = node.add()
+        job = node.worker(max_run_seconds=1).take()
+        node.await_state(job_id, "buried")
+        node.basic("Delete", lease=job.lease)
+        self.assertEqual(node.jobs_left(), 0)
+
     def test_a_late_permanent_failure_buries(self) -> None:
         node = self.node
         node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h --group-runs")
