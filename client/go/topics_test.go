@@ -7,7 +7,7 @@ import (
 )
 
 func TestSubscribersKeepEachOtherAndGetWhatTheyMatch(t *testing.T) {
-	f := start(t)
+	f, _ := start(t).logged(holdfast.WithAccept("filter_is_plain_text"))
 	billing := holdfast.Subscriber{Queue: "billing", Match: map[string]holdfast.Match{
 		"type":   {Values: []string{"paid", "re*"}, Prefixes: []string{"refund."}},
 		"region": {Values: []string{"eu"}},

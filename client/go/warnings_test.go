@@ -85,7 +85,7 @@ func TestGuardAppliesOnAUsersOwnStream(t *testing.T) {
 		is(t, stream.Send(&pb.EnqueueStreamRequest{Queue: "q", Jobs: jobs}), nil)
 		for {
 			if got := must(stream.Recv()).Acknowledgements; len(got) > 0 {
-				return holdfast.ErrorOf(got[0].Error)
+				return holdfast.ErrorOf(got[0].Results[0].Error)
 			}
 		}
 	}

@@ -89,6 +89,7 @@ function rules(connect) {
 
   test('a purge forgets dedup keys on request', async () => {
     const first = await hf.enqueue('forget', 0, { dedupKey: 'k' });
+    await hf.delete((await hf.reserve('forget'))[0]);
     for (const forgetDedupKeys of [false, true]) {
       await hf.purgeQueue('forget', [], { forgetDedupKeys });
       assert.equal((await hf.enqueue('forget', 0, { dedupKey: 'k' })) !== first, forgetDedupKeys);

@@ -74,6 +74,7 @@ class AttributesTest(NodeTest):
     def test_a_purge_forgets_dedup_keys_on_request(self):
         for hf in (FakeHoldfast(), self.hf):
             first = hf.enqueue(self.queue, 0, dedup_key="k")
+            hf.delete(hf.reserve(self.queue)[0])
             for forget in (False, True):
                 hf.purge_queue(self.queue, forget_dedup_keys=forget)
                 self.assertEqual(hf.enqueue(self.queue, 0, dedup_key="k") != first, forget)

@@ -32,7 +32,8 @@ class TopicsTest(NodeTest):
 
     def test_a_subscriber_gets_only_the_jobs_that_match(self) -> None:
         billing, audit = self.queue + "-billing", self.queue + "-audit"
-        self.hf.subscribe(self.queue, billing, match={"type": ["paid", "a*", Prefix("refund.")]})
+        accepting = self.node.client(accept="filter_is_plain_text")
+        accepting.subscribe(self.queue, billing, match={"type": ["paid", "a*", Prefix("refund.")]})
         self.hf.subscribe(self.queue, audit, match={"type": Prefix(""), "region": "eu"})
         jobs = [("paid", "us"), ("refund.full", "eu"), ("ab", "eu"), ("a*", "us"), ("new", "us")]
         for kind, region in jobs:

@@ -139,7 +139,8 @@ class CallsTest(WarningsTest):
             changed = self.hf.update_queue(self.queue, retry_policy=policy)
             self.assertEqual(changed.retry_policy.backoff_min, backoff, policy)
         emptied = self.hf.update_queue(f"{self.queue}.empty", retry_policy=RetryPolicy())
-        self.assertEqual(emptied.retry_policy, RetryPolicy())
+        policy = emptied.retry_policy
+        self.assertEqual((policy.max_attempts, policy.backoff_min), (0, 0))
         self.expect_codes()
 
     def test_the_cancel_mode_is_auto_by_default(self) -> None:

@@ -254,7 +254,7 @@ class RetriesTest(WarningsTest):
     def test_the_lower_limit_applies(self) -> None:
         for queues, workers, failures in ((5, 2, 2), (2, 5, 2), ("unlimited", 1, 1)):
             self.hf.update_queue(self.queue, retry_policy=RetryPolicy(queues, 0.001))
-            with self.work(fail, max_attempts=workers):
+            with contextlib.closing(self.work(fail, max_attempts=workers)):
                 job_id = self.hf.enqueue(self.queue, 1)
                 wait_until(lambda: self.hf.get_queue(self.queue).counts.buried)
             job = self.hf.get_job(job_id)
@@ -264,7 +264,7 @@ class RetriesTest(WarningsTest):
     def test_the_longer_backoff_applies(self) -> None:
         for queues, workers in (("1h", 0), (0.001, "1h")):
             self.hf.update_queue(self.queue, retry_policy=RetryPolicy(5, queues))
-            with self.work(fail, backoff=workers):
+            with contextlib.closing(self.work(fail, backoff=workers)):
                 self.failure(job_id := self.hf.enqueue(self.queue, 1))
             job = self.hf.call("Peek", job_id=job_id).job
             self.assertGreater(job.ready_time.seconds - job.create_time.seconds, 2000)
@@ -272,7 +272,7 @@ class RetriesTest(WarningsTest):
     def test_the_workers_last_attempt_makes_a_dead_letter(self) -> None:
         dead = f"{self.queue}.dead"
         self.hf.update_queue(self.queue, dead_letter_queue=dead)
-        with self.work(fail, max_attempts=1):
+        with contextlib.closing(self.work(fail, max_attempts=1)):
             self.hf.enqueue(self.queue, "lost address")
             (letter,) = wait_until(lambda: self.hf.reserve(dead))
         self.assertEqual(letter.data, "lost address")
