@@ -59,7 +59,9 @@ Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
                           : queues.Find(command.queue);
   if (queue == nullptr) return Refused(code);
   queues.MarkChanged(queue);
-  const bool keeps_pause = command.ends_only_holds && command.duration == LogDuration();
+  // Without a pause, it counts as a resume, which is how subscribers learn that their holds end.
+  const bool keeps_pause =
+      command.ends_only_holds && command.duration == LogDuration() && queue->paused(machine->now());
   if (!keeps_pause) {
     ++queue->record.total_pauses;
     queue->record.pause = command.duration;

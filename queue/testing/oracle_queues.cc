@@ -28,8 +28,8 @@ Outcome Oracle::Do(const PauseQueueCommand& command) {
   const bool resume = command.duration == LogDuration();
   if (resume) queue->held_until = LogTime();
   if (resume && GroupsOf(queue->id) != nullptr) GroupsOf(queue->id)->EndHolds();
-  if (resume && command.ends_only_holds) {
-    if (IsPaused(*queue)) Use("pause outlasts the holds");
+  if (resume && command.ends_only_holds && IsPaused(*queue)) {
+    Use("pause outlasts the holds");
     return Outcome();
   }
   if (level_ >= FeatureLevel(5)) {

@@ -309,14 +309,9 @@ async function groupsSayWhyTheyWait() {
   await server.call('Holdfast/Release', { leases: held.leases, delay: '0s', hold_group: '3000s' });
   const busy = await startGroup(queue, 'initech');
   const fast = await startGroup(queue, 'stark');
-  await server.call('Holdfast/DeleteJobs', {
-    job_ids: [fast.id, fast.next],
-    cancel_reserved: true,
-  });
-  await server.call('Holdfast/DeleteJobs', {
-    job_ids: [(await startGroup(queue, 'stark')).id],
-    cancel_reserved: true,
-  });
+  await server.call('Holdfast/DeleteJobs', { job_ids: [fast.next] });
+  await server.call('Holdfast/Delete', { leases: fast.leases });
+  await server.call('Holdfast/Delete', { leases: (await startGroup(queue, 'stark')).leases });
   await server.enqueue(queue, ['free'], { group: 'umbrella' });
 
   const [extra] = await server.enqueue(queue, ['extra'], { group: 'acme', buried: true });

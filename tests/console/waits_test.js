@@ -428,7 +428,7 @@ async function cancelWaitsForTheHandler() {
   assert.equal(await page.getByRole('button', { name: 'Cancel job' }).count(), 0);
   await user.open('queue', { queue, state: 'reserved' });
   await user.click(id, user.row('cancelling'));
-  await server.call('Holdfast/Release', { leases });
+  await assert.rejects(server.call('Holdfast/Release', { leases }), /no such job/);
   await user.sees(/^cancelled$/, title);
 }
 
