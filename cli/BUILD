@@ -51,7 +51,6 @@ holdfast_package(
     ],
     private = [
         "cluster/health_command.h",
-        "flags/label_flags.h",
         "jobs/batch_commands.h",
         "jobs/finish_command.h",
         "jobs/follow_ups.h",

@@ -103,9 +103,10 @@ void NoteAppliedKeys(const ApplyStep& step, const YamlNode& section, const YamlN
   const YamlNode* const labels = section.Find("labels");
   for (const auto& [key, before, after] : DiffSections(YamlNode(), written)) {
     // The queue only keeps the reserved labels that the file does not declare.
+    const std::string label = key.substr(key.find('.') + 1);
     const bool is_kept =
         key.starts_with("labels.") && section.Find("sqs") == nullptr &&
-        (labels == nullptr || labels->Find(key.substr(key.find('.') + 1)) == nullptr);
+        (labels == nullptr || std::ranges::count(labels->children, label, &YamlNode::key) == 0);
     if (is_kept || key.starts_with("subscribers[")) continue;
     applied->Add({SectionNameOfStep(step), key, after.value_or("")});
   }

@@ -61,7 +61,9 @@ class TopicsTest(ApplyCase):
             self.assertEqual((match["attribute"], match.get("values", []),
                               match.get("prefixes", [])), ("type", values, prefixes))
         for text in "type=refund.*", "type!=paid", "type=paid,region=eu":
-            self.assertIn("plain text", self.push(f"subscribe q queue:b --match {text}").stderr)
+            self.assertIn("plain text", self.cli("push", "subscribe", "q", "queue:b", "--match",
+                                                 text, "--accept", "filter_narrowed",
+                                                 codes=[1]).stderr)
         before = self.filters()
         for words, cause in (("queue:b --match ''", "ATTRIBUTE=TEXT"),
                              ("queue:b --match paid", "ATTRIBUTE=TEXT"),
@@ -106,7 +108,7 @@ class TopicsTest(ApplyCase):
         self.push(f"subscribe q hook={URL} --match type=paid")
         self.cli("queue", "set", "q", "--push-header", "K: v")
         self.cli("queue", "set", "q", "--push", "queue:b", "--push", "queue:new",
-                 "--push", "hook=https://localhost/moved")
+                 "--push", "hook=https://localhost/moved", "--accept", "subscriber_removed")
         self.assertEqual(self.filters(), {"b": PAID, "new": None, "hook": PAID})
 
     def test_a_file_and_an_export_have_the_filters(self) -> None:
