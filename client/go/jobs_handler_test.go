@@ -400,7 +400,8 @@ func TestCallKeepsTheOrderOfARun(t *testing.T) {
 		},
 		"shared_error_counts_for_the_whole_run": func(s *scene) {
 			twice := &pb.RetryPolicy{MaxAttempts: 2, BackoffMin: slowRetries.BackoffMin}
-			s.configure(&pb.Queue{GroupRuns: true, RetryPolicy: twice})
+			const next = pb.GroupFailure_GROUP_FAILURE_NEXT
+			s.configure(&pb.Queue{GroupRuns: true, GroupFailure: next, RetryPolicy: twice})
 			s.fill(4, holdfast.Group("g"))
 			many := holdfast.JobsOptions{MaxJobs: 4, MaxWait: time.Hour}
 			holdfasttest.Work(s, s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)))
