@@ -102,7 +102,8 @@ class CommandsTest(unittest.TestCase):
         self.assert_unasked("queue set orders --push queue:billing --push queue:audit")
         line = "queue set orders --push queue:audit"
         self.assert_declined(line, "unsubscribe billing from orders")
-        self.assertIn("removes billing.", type_line(self.node, f"{line} --yes").stderr)
+        self.assertIn("removes billing.", type_line(self.node, line, in_script=True).stderr)
+        self.assertEqual(type_line(self.node, f"{line} --yes").returncode, 0)
         done = type_line(self.node, "queue set orders --push none", in_script=True)
         self.assertEqual((done.returncode, done.stderr), (0, "holdfast: unsubscribed audit\n"))
 

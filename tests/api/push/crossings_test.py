@@ -158,14 +158,15 @@ class Crossings(unittest.TestCase):
             node.wait_empty(queue)
         self.assertCountEqual(bodies(receiver), [b"free", b"paused", b"held", b"held too"])
 
-    def test_worker_and_subscriber_never_have_the_same_job(self):
+    def test_worker_keeps_only_the_jobs_that_it_had_before_the_subscription(self):
         node, (receiver, release) = self.node, self.hanging_receiver()
-        node.subscribe("shared", receiver.url(), concurrency=1, attempts=2)
         ids = [each["job_id"] for each in
                node.call("Enqueue", queue="shared", jobs=[{}] * 30)["results"]]
+        kept, failed = node.call("Reserve", queues=["shared"], max_jobs=2, lease="600s")["jobs"]
+        node.cli("queue", "set", "shared", "--push", receiver.url(), "--push-concurrency=1",
+                 "--push-timeout=600s", "--accept=work_queue_becomes_topic")
         receiver.wait_for(1)
-        kept, failed = (node.call("Reserve", queues=["shared"], wait="60s", lease="600s")["jobs"][0]
-                        for _ in range(2))
+        self.assertEqual(node.call("Reserve", queues=["shared"])["jobs"], [])
         release.set()
         node.cli("release", "{job_id}:{token}".format(**failed["lease"]), "--fail")
         receiver.wait_for(29)

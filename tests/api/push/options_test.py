@@ -271,7 +271,8 @@ class Crossings(OptionsCase):
         rejected = post(node, "/v1/Push/PutSubscriber", {"queue": "topic", "subscriber": picky})
         self.assertRegex(rejected[1]["message"], "level 7.*cluster upgrade")
         node.cli("cluster", "upgrade")
-        picky = node.push("PutSubscriber", queue="topic", subscriber=picky)["subscriber"]
+        picky = node.push("PutSubscriber?accept=filter_narrowed", queue="topic",
+                          subscriber=picky)["subscriber"]
         node.subscribe("new", {"name": "a", "url": receiver.url()}, attempts=9, **OPTIONS)
         node.push("RotateSubscriberSecret", queue="new", subscriber="a", secret=GIVEN)
         secrets = secrets_of(node.push("GetPush", queue="new", show_secrets=True)["settings"])["a"]

@@ -24,13 +24,13 @@ class Node(http_node.Node):
         return json.loads(text)
 
     def subscribe(self, queue, *urls, attempts=1, **settings):
-        """Returns the secret. A failure is retried after 10 ms."""
+        """Replaces the subscribers, and returns the secret. A failure is retried after 10 ms."""
         retry = {"max_attempts": attempts, "backoff_min": "0.01s", "backoff_max": "0.01s"}
         self.call("UpdateQueue", queue={"name": queue, "retry_policy": retry},
                   update_mask="retryPolicy")
         subscribers = [{"url": url} if isinstance(url, str) else url for url in urls]
         settings = {"subscribers": subscribers, "timeout": "600s", **settings}
-        return self.push("UpdatePush", queue=queue,
+        return self.push("UpdatePush?accept=subscriber_removed,secret_shared", queue=queue,
                          settings=settings)["settings"]["secrets"][0]["secret"]
 
     def enqueue(self, queue, body=b"{}", **job):

@@ -349,7 +349,8 @@ class ThreeNodes(unittest.TestCase):
                 number = len(answers) + 1
                 settings = {"subscribers": [{"queue": f"q{number}"}], "ack_time": f"{number}s"}
                 body = json.dumps({"queue": "edited", "settings": settings}).encode()
-                status = node.request("POST", "/v1/Push/UpdatePush", body, http_node.JSON)[0]
+                status = node.request("POST", "/v1/Push/UpdatePush?accept=subscriber_removed", body,
+                                      http_node.JSON)[0]
                 stored = wait_until(lambda: node.push("GetPush", queue="edited"),
                                     ignore=AssertionError)["settings"]
                 now = int(stored["subscribers"][0]["queue"][1:])
