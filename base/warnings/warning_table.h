@@ -105,9 +105,9 @@ inline constexpr WarningKind kWarnFilterIsPlainText = {
     "separate match."};
 inline constexpr WarningKind kWarnWorkQueueBecomesTopic = {
     "work_queue_becomes_topic", "0.4.0", true, true, true,
-    "The queue has had a worker in the last hour. Its waiting and later jobs would go"
-    " to its subscribers instead. Subscribe to another queue, and have the producers "
-    "enqueue there."};
+    "The queue seems to have had a worker in the last hour. Its waiting and later "
+    "jobs would go to its subscribers instead. Subscribe to another queue, and have "
+    "the producers enqueue there."};
 inline constexpr WarningKind kWarnSubscriberRemoved = {
     "subscriber_removed", "0.4.0", true, true, true,
     "The change drops a subscriber or one of its headers. A dropped subscriber would "

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/push_codec.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/settings/subscriber_warnings.h"
 #include "server/services/schedule/schedule_messages.h"
@@ -80,16 +82,23 @@ PushSettings GuardedSubscribers(const std::string& queue, const push::v1::PushSe
                                                       old.name() == each.name;
                                              });
   };
-  auto new_urls = std::ranges::count_if(after.subscribers, is_new_url);
+  const auto host_of = [](const std::string& url) {
+    return ParsePushUrl(url).value_or(PushUrl()).authority;
+  };
+  std::map<std::string, int> new_urls;  // by host
+  for (const PushSubscriber& each : after.subscribers) {
+    if (is_new_url(each)) ++new_urls[host_of(each.url)];
+  }
   PushSettings guarded;
   for (const push::v1::Subscriber& old : stored.subscribers()) {
     const bool stays = std::ranges::any_of(after.subscribers, [&old](const PushSubscriber& each) {
       return each.queue == old.queue() && (each.url == old.url() || each.name == old.name());
     });
     if (applied.Has(SettingOfSubscriber(old))) {
-      // The default name is the URL, so an edit of the URL changes both.
+      // The default name is the URL, so an edit of the URL changes both. Another host is more
+      // likely another service.
       const bool is_unnamed = !old.url().empty() && old.name().find("://") != std::string::npos;
-      if (stays || (is_unnamed && new_urls-- > 0)) continue;
+      if (stays || (is_unnamed && new_urls[host_of(old.url())]-- > 0)) continue;
     }
     guarded.subscribers.push_back(ReviewedSubscriberOf(queue, old));
   }

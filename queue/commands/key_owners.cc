@@ -59,8 +59,10 @@ bool WaitsWithSameWork(const KeyEntry& entry, const Job& job, const JobSpec& spe
   const bool is_in_time =
       job.state == JobState::kReady ||
       (job.state == JobState::kDelayed && job.due <= now + spec.delay + kSameDueSlack);
+  // A job with a ttl might expire unrun, long before the new one would.
   return entry.note.outlasts_window != 0 && job.reserves == 0 && is_in_time &&
-         job.id >= queue.keys_from && MayOutlastWindow(spec, queue) &&
+         ExpiryOf(job, queue) == LogTime::Never() && job.id >= queue.keys_from &&
+         MayOutlastWindow(spec, queue) &&
          entry.note.content == KeyNote::ContentBitsOf(ContentOf(spec));
 }
 

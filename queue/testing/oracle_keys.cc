@@ -116,6 +116,7 @@ bool Oracle::WaitsWithSameWork(const Job& job, const JobSpec& spec,
   if (job.reserves > 0 || job.id < queue.keys_from || contents_.at(job.id) != ContentOf(spec)) {
     return false;
   }
+  if (job.expires != LogTime::Never()) return false;
   const LogTime latest = now_ + spec.delay + LogDuration::Seconds(5);
   return job.state == JobState::kReady || (job.state == JobState::kDelayed && job.due <= latest);
 }

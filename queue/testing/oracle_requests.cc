@@ -121,6 +121,9 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   std::erase_if(requests_, [now](const auto& entry) { return entry.second.expires <= now; });
   std::optional<Share> share = ShareOf(command.body);
   if (share.has_value() && sequence != 0) share->second += " series";
+  if (share.has_value() && sequence == 0 && command.request.lifetime > LogDuration::Seconds(300)) {
+    share->second += " long";
+  }
   const auto is_full = [&](uint64_t weight_max) {
     uint64_t all = 0;
     uint64_t own = 0;

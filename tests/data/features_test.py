@@ -36,6 +36,8 @@ CHECKS_AT_ONCE = 16
 IDLE_QUEUES = re.compile(r"\w+\.(cancels-roots|limits|parts|strict-task|turns-\d+)")
 # These levels have standbys and an encrypted backup.
 FROM_LEVEL_7 = [path.name for path in DATA.glob("level*") if int(path.name[len("level"):]) >= 7]
+# The same stored values, as 0.5.0 and later versions show them.
+RENAMED = {"cancel_mode": ("CANCEL_MODE_NOW", "CANCEL_MODE_UNSPECIFIED")}
 
 
 def differences(was, now, path=""):
@@ -47,6 +49,8 @@ def differences(was, now, path=""):
     if isinstance(was, list) and isinstance(now, list) and len(was) == len(now):
         return [line for i, pair in enumerate(zip(was, now, strict=True))
                 for line in differences(*pair, f"{path}/{i}")]
+    if (was, now) == RENAMED.get(path.rpartition("/")[2]):
+        return []
     return [] if was == now else [f"{path} was {was!r}, and is {now!r}"]
 
 

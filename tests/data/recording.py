@@ -127,6 +127,10 @@ def options_of(node: Node) -> dict[str, dict[str, str]]:
     names = ("default_lease", "retry_policy", "ttl", "expiry_action", "max_jobs", "max_bytes")
     names += ("max_reserved", "dedup_window", "paused")
     queues = node.jobs.ListQueues(v1.ListQueuesRequest(page_size=PAGE), timeout=CALL_S).queues
+    for queue in queues:
+        # Up to 0.5.0, a policy left out a backoff of 0.
+        if queue.retry_policy.backoff_min.ByteSize() == 0 and queue.HasField("retry_policy"):
+            queue.retry_policy.ClearField("backoff_min")
     return {queue.name: {name: str(getattr(queue, name)) for name in names} for queue in queues}
 
 

@@ -51,8 +51,7 @@ class AdmissionTest(unittest.TestCase):
         self.addCleanup(run, "kubectl", "delete", "-f", MANIFEST)
         applied = run("kubectl", "apply", "--warnings-as-errors", "-f", MANIFEST).stdout
         self.assertIn("statefulset.apps/holdfast configured", applied)
-        self.assertEqual(re.findall(r"(\S+) created", applied),
-                         ["configmap/holdfast-defaults", "service/holdfast-ready"])
+        self.assertEqual(re.findall(r"(\S+) created", applied), ["service/holdfast-ready"])
         larger = MANIFEST.read_text().replace("20Gi", "30Gi")
         self.assertIn("Forbidden", run("kubectl", "apply", "-f-", stdin=larger, codes=[1]).stderr)
 

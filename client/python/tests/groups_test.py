@@ -173,7 +173,7 @@ class WorkerTest(NodeTest):
         self.assertEqual((ran, rest), ([0, 1], [(2, 0), (3, 0)]))
 
     def test_a_stop_or_a_lost_lease_gives_the_rest_of_a_run_back(self):
-        self.hf.update_queue(self.queue, group_runs=True)
+        self.hf.update_queue(self.queue, group_runs=True, cancel_mode="now")
         first, *_ = self.hf.enqueue_many(self.queue, range(3), group="a")
         ran, go = [], threading.Event()
         worker = self.work(lambda job: ran.append(job.data) or go.wait(PATIENCE_S), lease="1h")

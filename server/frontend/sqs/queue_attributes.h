@@ -24,8 +24,8 @@
 #include "base/types.h"
 #include "queue/model/command.h"
 #include "queue/model/records.h"
-#include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
+#include "server/engine/codec/sqs_delay.h"
 #include "server/frontend/sqs/wire/errors.h"
 
 namespace holdfast::sqs {

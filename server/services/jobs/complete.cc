@@ -35,15 +35,18 @@ bool DependsOnTarget(const AddressedJob& job) {
 }
 
 // REQUIRES: the targets of all follow-ups that depend on them have been read.
-bool InheritsGroup(const AddressedJob& job, const FollowUpTargetsByQueue& targets) {
-  if (!LacksGroup(job)) return false;
+bool InheritsGroup(const AddressedJob& job, CompleteMode mode,
+                   const FollowUpTargetsByQueue& targets) {
+  // The report of a failure must not wait behind the job that has failed.
+  if (!LacksGroup(job) || mode != CompleteMode::kDelete) return false;
   const FollowUpTargets::Target target = targets.find(job.queue)->second.value();
   return target.is_ordered || !target.is_known;
 }
 
 bool AnyInheritsGroup(const CompleteCommand& command, const FollowUpTargetsByQueue& targets) {
-  return std::ranges::any_of(command.follow_ups,
-                             [&](const AddressedJob& job) { return InheritsGroup(job, targets); });
+  return std::ranges::any_of(command.follow_ups, [&](const AddressedJob& job) {
+    return InheritsGroup(job, command.mode, targets);
+  });
 }
 
 std::vector<CommandWarning> WarningsOfFollowUps(const CompleteCommand& command,
@@ -160,7 +163,7 @@ class PreparedComplete : public std::enable_shared_from_this<PreparedComplete> {
     if (terms_.needs_valid_lease && !is_running) refusal_ = InvalidLeaseOf(view.job.id);
     if (view.group.empty()) return;
     for (AddressedJob& job : complete().follow_ups) {
-      if (!InheritsGroup(job, targets_)) continue;
+      if (!InheritsGroup(job, complete().mode, targets_)) continue;
       PayloadView payload = DecodePayload(job.payload).value();
       JobSpec spec = job.spec;
       spec.group = payload.group = view.group;
@@ -210,9 +213,7 @@ void ExecuteComplete(const CallEnvironment& environment, const rpc::Call* call,
     waits |= !target.has_value();
     targets.emplace(job.queue, target);
   }
-  if (terms.lines != nullptr && !complete.follow_ups.empty()) {
-    waits |= !(*terms.lines)[terms.shard].empty();
-  }
+  if (terms.lines != nullptr) waits |= !(*terms.lines)[terms.shard].empty();
   if (!waits && !AnyInheritsGroup(complete, targets)) {
     return SubmitComplete(environment, call, command, targets, std::move(done));
   }

@@ -16,6 +16,7 @@
 #include "server/api/request_gate.h"
 #include "server/api/stack_arena.h"
 #include "server/api/wire_fields.h"
+#include "server/auth/caller.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/services/calls/unary.h"
 
@@ -128,6 +129,7 @@ bool EnqueueStreamCall::Take(const rpc::Received& received) {
     message.has_batch = request->has_batch();
     refused = call_->Admit(*request, received.size);
   }
+  if (refused.ok()) refused = CheckRestoredJobs(call_, request->queue(), request->jobs());
   if (refused.ok()) {
     const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command);
     if (violation != nullptr) refused = FailureOf(*violation).ToGrpc();
@@ -257,6 +259,19 @@ void EnqueueStreamCall::Drain(MonotonicTime) {
 void EnqueueStreamCall::OnDone() {
   environment_.calls->Leave(this);
   delete this;
+}
+
+grpc::Status CheckRestoredJobs(const rpc::Call* call, const std::string& queue,
+                               const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs) {
+  const auto is_restored = [](const v1::JobSpec& job) { return job.has_restored(); };
+  if (std::none_of(jobs.begin(), jobs.end(), is_restored) ||
+      auth::CallerOf(call).May(auth::Permission::kManage, queue)) {
+    return grpc::Status::OK;
+  }
+  return FailureOf(
+             absl::PermissionDeniedError(
+                 "A restored job needs the permission manage on its queue; nothing was done."))
+      .ToGrpc();
 }
 
 }  // namespace holdfast

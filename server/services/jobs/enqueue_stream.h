@@ -33,6 +33,11 @@
 
 namespace holdfast {
 
+// JobSpec.restored passes dedup keys and guards, and chooses the webhook-id. So it needs `manage`.
+// Also for the unary call.
+grpc::Status CheckRestoredJobs(const rpc::Call* call, const std::string& queue,
+                               const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs);
+
 class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
  public:
   static constexpr uint32_t kMessagesMax = 64;

@@ -10,6 +10,7 @@
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
 #include "server/services/calls/unary.h"
+#include "server/services/jobs/enqueue_stream.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
@@ -61,6 +62,10 @@ void HoldfastService::EnqueueFor(LogDuration id_lifetime, rpc::Call* call,
   if (const Violation violation =
           EncodeEnqueue(*request, environment_.body_bytes_max, &command, id_lifetime)) {
     return Refuse(call, *violation);
+  }
+  if (const grpc::Status denied = CheckRestoredJobs(call, request->queue(), request->jobs());
+      !denied.ok()) {
+    return call->Finish(denied);
   }
   // The sender of a series has committed its jobs already, so no guard may stop them.
   Rejections rejects =

@@ -185,6 +185,7 @@ class OriginTest(GuardCase):
             "subscriber_removed", {"q": pushing({"queue": "audit"})}))
         self.assert_quiet({"q": pushing({"url": f"{HOOK}typo"})}, "--prune", "--force")
         self.assert_quiet({"q": pushing({"url": f"{HOOK}right"})})
+        self.assert_guarded("subscriber_removed", {"q": pushing({"url": "http://127.0.0.2:9/b"})})
         self.cli("push", "subscribe", "q", f"{HOOK}theirs")
         ours = {"url": f"{HOOK}right"}
         self.assert_guarded("subscriber_removed", {"q": pushing(ours, {"url": f"{HOOK}new"})})

@@ -42,6 +42,13 @@ class Keys(InFolder):
             self.assertEqual(self.node.admin.code("Peek", job_id=job_id),
                              NOT_FOUND if codes[2] == "OK" else "OK", allow)
 
+    def test_a_restored_job_needs_manage_because_it_passes_the_key(self) -> None:
+        self.add()
+        jobs = [{"dedup_key": "k", "restored": {"key": "r"}}]
+        for name, allow, code in ("a", "enqueue:a", DENIED), ("b", "enqueue:a,manage:a", "OK"):
+            client = self.node.grpc(self.node.token(name, allow))
+            self.assertEqual(client.code("Enqueue", queue="a", jobs=jobs), code, allow)
+
     def test_a_producer_cannot_delete_by_id_and_each_delete_is_audited(self) -> None:
         client, job_id = self.node.grpc(self.node.token("producer", "enqueue:a")), self.add()
         self.assertEqual(client.code("DeleteJobs", job_ids=[job_id]), DENIED)

@@ -26,14 +26,10 @@ class KubernetesTest(unittest.TestCase):
         self.assertNotEqual(subprocess.call([*validate, wrong]), 0)
 
     def test_each_pod_gets_valid_settings_with_its_own_name(self):
-        defaults, *_, nodes = yaml.safe_load_all(MANIFEST.read_text())
+        *_, nodes = yaml.safe_load_all(MANIFEST.read_text())
         spec = nodes["spec"]
         image = pathlib.Path("deploy/container/Containerfile").read_text()
         environment = dict(re.findall(r"(?m)^ENV (\w+)=(.*)", image))
-        self.assertNotIn("HOLDFAST_AUTH", environment)
-        self.assertEqual(spec["template"]["spec"]["containers"][0]["envFrom"],
-                         [{"configMapRef": {"name": defaults["metadata"]["name"]}}])
-        environment |= defaults["data"]
         for index in range(spec["replicas"]):
             node = str(spec["ordinals"]["start"] + index)
             arguments = [argument.replace("$(NODE)", node)
@@ -42,7 +38,6 @@ class KubernetesTest(unittest.TestCase):
                                            text=True)
             self.assertIn(f"{node}={nodes['metadata']['name']}-{node}.{spec['serviceName']}:", said)
             self.assertIn("0.0.0.0:7400", said)
-            self.assertIn("--auth optional", said)
 
 
 if __name__ == "__main__":

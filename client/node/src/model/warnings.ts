@@ -48,7 +48,8 @@ export class Warnings extends WarningLog {
     const warning = toWarning(code, queue, detail);
     const { guard, rejectable } = WARNING_KINDS[code];
     if (guard && !this.silenced.has(code)) {
-      warning.message += ` To go ahead anyway, give ${code} in the client's option accept.`;
+      const wayOn = `To go ahead anyway, give ${code} in the client's option accept.`;
+      warning.message = `${warning.message ?? ''} ${wayOn}`;
     } else if (!rejectable || !this.isError(code)) {
       return this.show(warning);
     }
