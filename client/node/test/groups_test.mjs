@@ -188,7 +188,7 @@ test('the rest of a run goes back unrun', async () => {
 });
 
 test('a stop or a lost lease gives the rest of a run back', async () => {
-  await client.updateQueue('stop', { groupRuns: true });
+  await client.updateQueue('stop', { groupRuns: true, cancelMode: 'now' });
   const [first] = await client.enqueueMany('stop', range(3), { group: 'a' });
   const ran = [];
   let go = false;

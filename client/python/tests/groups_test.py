@@ -148,7 +148,8 @@ class WorkerTest(NodeTest):
             ({"group_runs": True, "group_failure": "wait"}, "x" * 900_000),  # several messages
         ):
             self.queue += "x"
-            self.hf.update_queue(self.queue, retry_policy=RetryPolicy(0, 0.01, 0.01), **options)
+            policy = RetryPolicy("unlimited", 0.01, 0.01)
+            self.hf.update_queue(self.queue, retry_policy=policy, **options)
             ran = {"a": [], "b": []}
             for group in ran:
                 self.hf.enqueue_many(self.queue, [[n, padding] for n in range(8)], group=group)

@@ -319,7 +319,7 @@ class BulkTest(NodeTest):
                 (RetryPolicy(max_attempts=5), RetryPolicy(5, 1, 3600, 2)),
                 (RetryPolicy(backoff_min="2h"), RetryPolicy(5, 7200, 7200, 2)),
                 (RetryPolicy(backoff_max=3), RetryPolicy(5, 3, 3, 2)),
-                (RetryPolicy(0, backoff_min=0), RetryPolicy(0, 0, 3, 2)),
+                (RetryPolicy("unlimited", backoff_min=0), RetryPolicy(0, 0, 3, 2)),
             ):
                 info = hf.update_queue(self.queue, retry_policy=given)
                 self.assertEqual(info.retry_policy, expected)
