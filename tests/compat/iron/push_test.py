@@ -37,7 +37,8 @@ class PushQueues(unittest.TestCase):
     def test_changes_of_subscribers_keep_their_filters(self) -> None:
         hook, queue = self.subscriber("a"), f"{self.project}.q"
         self.api.create("q", push={"subscribers": [hook]})
-        self.node.cli("push", "subscribe", queue, hook["url"], "--name=a", "--match=type=paid")
+        self.node.cli("push", "subscribe", queue, hook["url"], "--name=a", "--match=type=paid",
+                      "--accept=filter_narrowed")
         self.api.create("q", push={"subscribers": [hook]})
         for method in "POST", "PUT":
             self.api.ok(method, "/q/subscribers", {"subscribers": [self.subscriber("b"), hook]})
