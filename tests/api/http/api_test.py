@@ -110,7 +110,10 @@ class ApiTest(unittest.TestCase):
                 names = re.findall(r"\b[A-Z_]{4,}\b", json.loads(text)["message"])
                 self.assertTrue(names, text)
                 for name in names:
-                    self.node.call(path, **json.loads(request % f'"{name}"'))
+                    status, text = self.node.request("POST", f"/v1/Holdfast/{path}",
+                                                     (request % f'"{name}"').encode(), JSON)
+                    # The release names no job that exists.
+                    self.assertEqual(status, 404 if path == "Release" else 200, text)
 
     def test_openapi_is_served_without_a_token_but_not_to_a_foreign_host(self) -> None:
         node = Node(self, auth="required").wait_ready()
@@ -124,8 +127,9 @@ class ApiTest(unittest.TestCase):
         status, text = self.node.request("GET", "/v1/Holdfast/GetQueue?name=nothing")
         self.assertEqual((status, json.loads(text)["details"][0]["reason"]),
                          (404, "QUEUE_NOT_FOUND"))
-        result = self.node.call("DeleteJobs", job_ids=[12345])["results"][0]
-        self.assertEqual(result["error"]["details"][0]["reason"], "JOB_NOT_FOUND")
+        status, text = self.node.request("POST", "/v1/Holdfast/DeleteJobs",
+                                         b'{"job_ids": [12345]}', JSON)
+        self.assertEqual((status, json.loads(text)["details"][0]["reason"]), (404, "JOB_NOT_FOUND"))
         for path in ("Holdfast/Work", "Holdfast", "Holdfast/Peek/", "Report/GetReport", ""):
             self.assertEqual(self.node.request("POST", f"/v1/{path}", b"{}", JSON)[0], 404, path)
 

@@ -60,7 +60,7 @@ class StoppedShardTest(CrossingCase):
         self.stop_shard()
         self.node.call("Complete", lease=job["lease"], follow_ups=[{"queue": STOPPED, "job": {}}])
         for node in self.nodes[3:]:
-            node.restart()
+            node.start()
         (arrived,) = wait_until(lambda: self.post("Reserve", queues=[STOPPED])[1].get("jobs"))
         self.assertEqual(arrived["group"], "anna")
 
