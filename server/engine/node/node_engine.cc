@@ -251,7 +251,8 @@ void NodeEngine::Drain() {
 }
 
 void NodeEngine::RaiseTo(FeatureLevel level) {
-  router_->SetLevel(level);
+  // The test clock asks for a lower level, only to wake the shards.
+  if (level > router_->Info().level) router_->SetLevel(level);
   for (uint32_t i = 0; i < options_.shards; ++i) {
     LoopOf(i)->Post([shard = shard(ShardId(i)), level] { shard->RaiseTo(level); });
   }
