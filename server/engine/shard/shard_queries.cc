@@ -151,12 +151,12 @@ void ShardQueries::AskProspect(ProspectQuery query, ProspectDone done) {
     const Job* const next = machine_->Front(machine_->StateSet(queue->id, JobState::kReady), &cold);
     return next != nullptr && IsAtBack(*next);
   };
-  const bool takes_turns =
-      machine_->level() >= kLevelOfQueueTurns && std::ranges::any_of(query.queues, wants_turns);
-  OfferDone answer = [this, request = query.request, takes_turns, queues = query.queues,
+  OfferDone answer = [this, request = query.request, wants_turns, queues = query.queues,
                       max = query.max,
                       done = std::move(done)](absl::StatusOr<Offer> offer) mutable {
     if (!offer.ok()) return std::move(done)(offer.status());
+    const bool takes_turns =
+        machine_->level() >= kLevelOfQueueTurns && std::ranges::any_of(queues, wants_turns);
     uint64_t set_aside = 0;
     for (const std::string& queue : queues) set_aside += SetAsideJobs(*machine_, queue);
     std::move(done)(Prospect{*std::move(offer), machine_->Remembers(request), takes_turns,
