@@ -60,6 +60,7 @@ exports_files(
     visibility = [
         "//tests/api/contract:__pkg__",
         "//tests/api/security:__pkg__",
+        "//tests/api/warnings:__pkg__",
         "//tests/compat/iron:__pkg__",
         "//tests/compat/sqs:__pkg__",
         "//tests/console:__pkg__",

@@ -64,7 +64,8 @@ class Options(Contract):
         self.assert_bounds("max_jobs", [MAX, 3], [MAX + 1])
         self.bury(1)
         self.enqueue(delay=span(LONG_S))
-        results = self.call("Enqueue", queue=self.queue, jobs=[{}] * 2, per_job_results=True).results
+        response = self.call("Enqueue", queue=self.queue, jobs=[{}] * 2, per_job_results=True)
+        results = response.results
         self.assert_done(results[:1], 1)
         self.assert_item(results[1], "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
         self.call("DeleteJobs", job_ids=[results[0].job_id])
