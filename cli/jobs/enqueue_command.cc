@@ -179,7 +179,12 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     }
     const auto response = has_batch ? EnqueueIntoBatch(context, request)
                                     : context->Call(&v1::Holdfast::Stub::Enqueue, request);
-    if (!response.has_value()) break;
+    if (!response.has_value()) {
+      // The jobs of earlier calls stay. A last call with an unknown outcome may have closed it.
+      const bool is_open = now < left || context->exit_code() == kExitRefused;
+      if (left < arguments.count && is_open) SayBatchIsOpen(arguments.batch);
+      break;
+    }
     if (arguments.wait.has_value() && response->results_size() == 1 &&
         !response->results(0).has_error()) {
       return AwaitEnqueuedJob(context, arguments.queue, response->results(0), *arguments.wait);

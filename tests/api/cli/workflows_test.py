@@ -132,6 +132,11 @@ class WorkflowsTest(unittest.TestCase):
 
     def test_batch_stays_open_unless_all_its_jobs_were_accepted(self) -> None:
         self.cli("queue", "set", "q", "--max-jobs", 1)
+        done = self.cli("enqueue", "q", "x", "--count", 2, "--batch", "b", "--close", codes=[1])
+        self.assertIn("can never fit; nothing was done", done.stderr)
+        self.assertEqual(self.ask("batch", "list", "q"), [])
+        # The first call of 1,000 copies fits, and the second does not.
+        self.cli("queue", "set", "q", "--max-jobs", 1000)
         for words, stdin in ((["x", "--count", 1001], ""), (["--lines", "-"], "a\nb\n"),
                              (["--lines", "-", "--with-options"], "not JSON")):
             done = self.cli("enqueue", "q", *words, "--batch", "b", "--close", stdin=stdin,
@@ -146,8 +151,9 @@ class WorkflowsTest(unittest.TestCase):
         self.assertIn("BATCH_NOT_FOUND", self.cli("batch", "close", "q", "typo", codes=[1]).stderr)
         self.assertEqual(self.ask("batch", "close", "q", "b")["state"], "closed")
         self.assertTrue(self.ask("batch", "cancel", "q", "b")["cancel_requested"])
-        self.assertEqual(self.ask("batch", "show", "q", "b", "--wait", codes=[1])["cancelled"], 1)
-        self.assertEqual(self.take("end")["ended_batch"]["cancelled"], 1)
+        ended = self.ask("batch", "show", "q", "b", "--wait", codes=[1])
+        self.assertEqual(ended["cancelled"], 1000)
+        self.assertEqual(self.take("end")["ended_batch"]["cancelled"], 1000)
 
     def test_failed_command_adds_no_follow_up_and_its_job_becomes_a_letter(self) -> None:
         self.cli("queue", "set", "q", "--max-attempts", 1, "--dead-letter-queue", "dead")
