@@ -454,8 +454,8 @@ class Groups(Case):
         self.expect_drained(new, "", "reserved")
         new.call("ResumeQueue", queue="mail")
         wait_until(lambda: new.call("GetQueue", name="mail").counts.waiting_groups == 2)
-        for _ in ("buried", "delayed"):
-            new.call("Kick", queue="mail", max_jobs=1)
+        new.call("Kick", queue="mail", max_jobs=1)
+        new.call("Kick", queue="mail", max_jobs=1, **{"from": v1.KICK_FROM_DELAYED})
         self.expect_drained(new, "held", "retry", "stopped")
         self.expect_other_queues(new)
 

@@ -89,8 +89,8 @@ class History(unittest.TestCase):
         lab = self.lab
         old = lab.start("old", "--shards", "2").wait_ready()
         new = lab.start("new", "--shards", "1").wait_ready()
-        gone, *_ = old.enqueue("mail", {"dedup_key": "a"}, {"dedup_key": "b"}, {})
-        old.call("DeleteJobs", job_ids=[gone])
+        old.enqueue("mail", {"dedup_key": "done"}, {"dedup_key": "waits"}, {})
+        old.call("Delete", leases=[old.reserve("mail", 1)[0].lease])
         old.enqueue("plain", {})
         for server, name in ((old, "daily"), (old, "kept"), (old, "weekly"), (new, "kept")):
             lab.run("schedule", "set", name, "--queue", "mail", "--every", "7d",
@@ -100,7 +100,7 @@ class History(unittest.TestCase):
         self.assertEqual(lab.run(*restore, old.address, "--queue", "mail")[1], "")
         self.assertEqual(lab.run(*restore, new.address, "--queue", "plain")[1], "")
         self.assertRegex(lab.run(*restore, new.address, "--queue", "mail")[1],
-                         r"\(schedules: daily, weekly\)\n.*\(keys: 2\)\n.*by key.*\(jobs: 1\)")
+                         r"\(schedules: daily, weekly\)\n.*\(keys: 1\)\n\Z")
 
     def test_forced_recovery_keeps_records(self):
         survivor, lost = self.lab.cluster(2, "--shards", "2")

@@ -1,5 +1,6 @@
 """Dedup keys, guards and the state of feature level 10 in restores: keys_test.py HOLDFAST"""
 
+import json
 import os
 import sys
 import unittest
@@ -131,7 +132,11 @@ class Keys(unittest.TestCase):
         self.node.enqueue("q", {"body": b"job", "dedup_key": "key"})
         self.lab.back_up(self.node, "backup")
         old = self.lab.restore(OLD_BACKUP, "old")
-        self.assertEqual(self.restore(into=old)["restored"], 1)
+        printed, warnings = self.lab.run(
+            "backup", "restore", "backup", "--timeout", PATIENCE_S, "--endpoint", old.address,
+            "--queue", "q", "--format", "json")
+        self.assertEqual(json.loads(printed)["restored"], 1)
+        self.assertRegex(warnings, r"\(keys: 1\)\n.*by key.*\(jobs: 1\)")
         old.cli("cluster", "upgrade")
         self.assertEqual(self.restore(into=old)["restored_before"], 1)
         self.assertEqual(self.restore("--round", 2, into=old)["still_there"], 1)

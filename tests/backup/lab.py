@@ -127,7 +127,7 @@ def add_samples(server: Server, queue: str) -> None:
     """A queue with options, and six jobs: four ready, one delayed and one buried."""
     server.call("UpdateQueue", queue={"name": queue, "max_reserved": 7,
                                       "default_lease": {"seconds": 3600},
-                                      "retry_policy": {"max_attempts": 3}})
+                                      "retry_policy": {"max_attempts": 3, "backoff_min": {}}})
     server.enqueue(queue,
                    {"body": b"first", "attributes": {"to": "Zoë"}, "dedup_key": "once"},
                    {"body": b"\x00\xff"}, {"body": b""},

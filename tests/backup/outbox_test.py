@@ -270,7 +270,8 @@ class Batches(Case):
         old = self.lab.start("small", "--shards", "1").wait_ready()
         self.add(old, "open", b"1")
         self.lab.back_up(old, "small-backup")
-        self.assertIn("feature level 6", self.restore(low, "small-backup", "rows", code=1)[1])
+        # New batches are strict, which needs level 7.
+        self.assertIn("feature level 7", self.restore(low, "small-backup", "rows", code=1)[1])
         self.assertEqual(bodies(low, "rows"), [])
         self.assertLess(self.lab.back_up(low, "low-backup")["feature_level"], 6)
 

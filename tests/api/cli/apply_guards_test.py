@@ -121,7 +121,7 @@ class PlanTest(GuardCase):
 
 class OriginTest(GuardCase):
     def setUp(self) -> None:
-        self.start(push_allow="only,127.0.0.1", listen_sqs=ANY_PORT)
+        self.start(push_allow="only,127.0.0.1,127.0.0.2", listen_sqs=ANY_PORT)
 
     def test_file_resets_what_it_has_set(self) -> None:
         hook = {"url": HOOK, "headers": {"Key": "x"}, "match": {"region": "eu"}}
@@ -186,8 +186,9 @@ class OriginTest(GuardCase):
         self.assert_quiet({"q": pushing({"url": f"{HOOK}typo"})}, "--prune", "--force")
         self.assert_quiet({"q": pushing({"url": f"{HOOK}right"})})
         self.assert_guarded("subscriber_removed", {"q": pushing({"url": "http://127.0.0.2:9/b"})})
-        self.cli("push", "subscribe", "q", f"{HOOK}theirs")
         ours = {"url": f"{HOOK}right"}
+        self.assert_quiet({"q": pushing(ours)}, "--prune", "--force")
+        self.cli("push", "subscribe", "q", f"{HOOK}theirs")
         self.assert_guarded("subscriber_removed", {"q": pushing(ours, {"url": f"{HOOK}new"})})
         self.assert_quiet({"q": pushing({**ours, "name": "a"}, {"url": f"{HOOK}new"})})
         self.assert_quiet({"q": pushing({"url": HOOK, "name": "a"}, {"url": f"{HOOK}new"})})

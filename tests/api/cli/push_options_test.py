@@ -36,6 +36,14 @@ class PushOptionsTest(ApplyCase):
     def set(self, flags: str, stdin: str = "") -> str:
         return str(self.cli("queue", "set", "q", *shlex.split(flags), stdin=stdin).stdout)
 
+    def set_guarded(self, flags: str) -> str:
+        """Makes a change that drops or renames a subscriber, which needs an acceptance."""
+        before = self.shown()
+        done = self.cli("queue", "set", "q", *shlex.split(flags), codes=[1])
+        self.assertIn("--accept subscriber_removed", done.stderr)
+        self.assertEqual(self.shown(), before)
+        return self.set(f"{flags} --accept subscriber_removed")
+
     def shown(self) -> Any:
         return self.ask("push", "show", "q", "--secrets")["push"]
 
@@ -87,13 +95,13 @@ class PushOptionsTest(ApplyCase):
 
     def test_a_subscriber_is_named_and_renamed_with_its_headers(self) -> None:
         self.set(f"--push a={A} --push copy=queue:copies --push-header K:v")
-        self.set(f"--push {A} --push b={B}")
+        self.set_guarded(f"--push {A} --push b={B}")
         self.assertEqual(self.shown()["subscribers"],
                          [{"name": "a", "url": A, "headers": {"K": "v"}}, {"name": "b", "url": B}])
-        self.set(f"--push c={A} --push a={B}")
+        self.set_guarded(f"--push c={A} --push a={B}")
         self.assertEqual(self.shown()["subscribers"],
                          [{"name": "c", "url": A, "headers": {"K": "v"}}, {"name": "a", "url": B}])
-        self.set(f"--push {A} --push c={B}")
+        self.set_guarded(f"--push {A} --push c={B}")
         self.assertEqual(self.shown()["subscribers"][0],
                          {"name": "https://localhost/a", "url": A, "headers": {"K": "v"}})
 
@@ -105,7 +113,8 @@ class PushOptionsTest(ApplyCase):
                         "--push-subscriber-secret-file a=-", SECRETS[0])
         first = self.secrets()
         self.assertEqual(first, {"a": SECRETS[:1], "b": printed(text)})
-        text = self.set(f"--push {A} --push renamed={B} --push c={B}/c --push queue:copies")
+        text = self.set_guarded(
+            f"--push {A} --push renamed={B} --push c={B}/c --push queue:copies")
         (new,) = printed(self.cli("push", "rotate", "q", "--subscriber", "a").stdout)
         self.assertEqual(self.secrets(), {"a": [new, SECRETS[0]], "renamed": first["b"],
                                           "c": printed(text), "copies": []})

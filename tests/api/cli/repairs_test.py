@@ -88,6 +88,8 @@ class EditTest(RepairCase):
         edit = ("jobs", "edit", "--queue", "q", "--dedup-key", "k", "--body", "new")
         self.assertIn("add --allow-reordering", self.cli(*edit, codes=[1]).stderr)
         self.cli(*edit, "--allow-reordering")
+        # Under the mode stop, a failed job stays buried instead of becoming a dead letter.
+        self.cli("queue", "set", "q", "--group-failure", "wait")
         self.call("Release", leases=[self.take("q")], mode="RELEASE_MODE_FAIL")
         letter = self.node.wait_until(lambda: self.ask("peek", "dead", codes=[0, 3]))
         self.assertIn("holdfast jobs move --queue dead --to-origin",
