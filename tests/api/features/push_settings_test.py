@@ -50,9 +50,8 @@ class Service(unittest.TestCase):
         self.assertEqual((settings["mode"], settings["timeout"], settings["concurrency"]),
                          ("PUSH_MODE_MULTICAST", "30s", 32))
         self.assertEqual(len(base64.b64decode(settings["secrets"][0]["secret"][6:])), 32)
-        warnings = [each for each in first["warnings"] if each["code"] != "subscribed_twice"]
         self.assertEqual(node.push("UpdatePush", queue="q", settings={"subscribers": subscribers}),
-                         first | {"warnings": warnings})
+                         first)
         self.assertEqual(node.push("GetPush", queue="q", show_secrets=True),
                          {"settings": settings, "version": first["version"], "activities": []})
         hidden = json.dumps(node.push("GetPush", queue="q"))

@@ -40,7 +40,8 @@ class MetricsTest(unittest.TestCase):
         node.call("UpdateQueue", queue={"name": "q", "max_jobs": 4}, update_mask="maxJobs")
         before = node.metrics()
         self.assertEqual(before["holdfast_commit_duration_seconds_count"], 0, "counted unscraped")
-        node.call("Enqueue", queue="q", jobs=[{}, {}, {}, {"delay": "900s"}, {}])
+        node.call("Enqueue", queue="q", jobs=[{}, {}, {}, {"delay": "900s"}, {}],
+                  per_job_results=True)
         leases = [job["lease"] for job in node.call("Reserve", queues=["q"], max_jobs=3)["jobs"]]
         node.call("Delete", leases=leases[:1])
         node.call("Bury", leases=leases[1:2])

@@ -62,7 +62,8 @@ class DemandTest(unittest.TestCase):
             self.assertEqual(self.after(command), expected, command)
         self.assertEqual(demand(self.node, "&job_time=30s"), 60)
         self.assertEqual(self.node.ask("queue", "demand", "q", "--job-time", "1h"), {"demand": 100})
-        self.assertEqual(self.after("queue set q --push queue:copies"), 0)
+        self.assertEqual(
+            self.after("queue set q --push queue:copies --accept work_queue_becomes_topic"), 0)
 
     def test_an_empty_rate_bucket_keeps_a_worker(self) -> None:
         for limit in ("--max-rate", "--group-max-rate"):

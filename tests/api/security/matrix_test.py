@@ -68,6 +68,8 @@ class Matrix(InFolder):
     def setUp(self) -> None:
         super().setUp()
         node = self.node = SecuredNode(self).with_admin()
+        # The same queue serves the methods of workers and those of topics.
+        node.admin.accepted_guards = ["work_queue_becomes_topic"]
         kinds = ["enqueue", "work", "inspect", "manage"]
         self.tokens = {
             "none": "", "wrong": "hf_" + "0" * 64, "revoked": node.token("revoked", "admin"),

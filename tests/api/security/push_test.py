@@ -45,9 +45,10 @@ class Push(InFolder):
         del stored["warnings"]  # the node may not push to the receiver
         self.assertEqual(manager.call("Push/GetPush", queue="a", show_secrets=True), stored)
         self.assertEqual(reader.code("Push/GetPush", queue="a", show_secrets=True), DENIED)
-        self.assertEqual(reader.call("Push/GetPush", queue="a")["settings"]["subscribers"][0],
-                         {"name": f"http://{HOST}/path", "url": f"http://{HOST}/path",
-                          "headers": {"Key": ""}})
+        shown = reader.call("Push/GetPush", queue="a")["settings"]["subscribers"][0]
+        self.assertRegex(shown["name"], rf"^http://{HOST}/\.\.\.[0-9a-f]{{8}}$")
+        self.assertEqual(shown, {"name": shown["name"], "url": shown["name"],
+                                 "headers": {"Key": ""}})
         for method, request in (("Push/GetPush", {"queue": "a"}), ("GetQueue", {"name": "a"}),
                                 ("ListQueues", {})):
             self.assertNotRegex(str(reader.call(method, **request)), "private|whsec")

@@ -49,6 +49,7 @@ class Grpc:
             address, grpc.ssl_channel_credentials(read("certs/ca.pem"), *pair),
             [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)])
         self.token = token
+        self.accepted_guards: list[str] = []
 
     def start(self, name: str, requests: Iterator[dict[str, Any]]) -> Any:
         method = METHODS[name if "/" in name else f"Holdfast/{name}"][0]
@@ -58,6 +59,7 @@ class Grpc:
             lambda fields: json_format.ParseDict(fields, request()).SerializeToString(),
             lambda data: _as_dict(response.FromString(data)))
         metadata = [("authorization", f"Bearer {self.token}")] if self.token else []
+        metadata += [("holdfast-accept", code) for code in self.accepted_guards]
         return call(requests, timeout=PATIENCE_S, metadata=metadata)
 
     def stream(self, name: str, /, **first: Any) -> tuple[Any, Any]:
