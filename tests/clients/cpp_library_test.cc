@@ -478,10 +478,8 @@ TEST_F(GroupRun, RestGoesBackAfterAStop) {
 
 TEST_F(GroupRun, JobsBehindACancelledOneGoBack) {
   Add("a", 4, {.lease = absl::Seconds(6)});
-  // The server cannot know that the reserved job has not started.
-  options_.silence_warnings = "cancel_breaks_order";
   const auto cancel = [&](auto&, Worker& worker) {
-    EXPECT_TRUE(Client(options_).CancelJob(ids_.at("a3")).ok());
+    EXPECT_TRUE(client_.CancelJob(ids_.at("a3")).ok());
     EXPECT_TRUE(Await([&] { return worker.counts().returned == 1; }));
     return Verdict::Done();
   };

@@ -4,9 +4,13 @@ import concurrent.futures
 from collections.abc import Sequence
 
 from tests.clients import outages, stage
+from tests.clients.faulty_proxy import FaultyProxy
 from tests.clients.outages import Scene, numbers
+from tests.clients.programs import Program
 
 LEASE_S = 6
+# These cancel a handler only when a node says that its lease has ended.
+WITHOUT_OWN_DEADLINE = ("cpp",)
 
 
 def await_lapse(scene: Scene) -> None:
@@ -27,22 +31,37 @@ def finished_work_counts(scene: Scene) -> None:
     scene.wait(lambda: scene.stage.count(f"{scene.name}.next", "ready") == 1, "the follow-up")
 
 
-def cancelled_handler_never_deletes(scene: Scene) -> None:
+def outlast_lease(scene: Scene, handler: str) -> tuple[FaultyProxy, Program]:
+    """The outage goes on. The handler runs until it is cancelled."""
     proxy = scene.proxy()
     worker = scene.start("endings", proxy, lease_s=LEASE_S)
-    scene.stage.add(scene.name, [{"n": 0, "handler": "skip", "cancel": "lease", "middleware": "-",
+    scene.stage.add(scene.name, [{"n": 0, "handler": handler, "cancel": "lease", "middleware": "-",
                                   "follow_up": "-", "gate": ""}])
     scene.wait(lambda: numbers(worker, "work"), "the job to start")
     proxy.fail("503")
     await_lapse(scene)
+    return proxy, worker
+
+
+def cancelled_handler_never_deletes(scene: Scene) -> None:
+    proxy, worker = outlast_lease(scene, "skip")
     scene.wait(lambda: numbers(worker, "cancelled"), "the handler to give up")
     proxy.heal()
     scene.stop(worker)  # It sends its last settlements first.
     assert scene.done() == 0, "the job was deleted"
 
 
-def check(holdfast: str, command: Sequence[str]) -> None:
-    scenarios = (finished_work_counts, cancelled_handler_never_deletes)
+def handler_cancelled_by_node_is_not_done(scene: Scene) -> None:
+    proxy, worker = outlast_lease(scene, "return")
+    scene.recover(proxy, lambda: numbers(worker, "cancelled"))
+    scene.stop(worker)
+    assert scene.done() == 0, "the job was deleted"
+
+
+def check(holdfast: str, language: str, command: Sequence[str]) -> None:
+    scenarios = (finished_work_counts,
+                 handler_cancelled_by_node_is_not_done if language in WITHOUT_OWN_DEADLINE
+                 else cancelled_handler_never_deletes)
     command = ["env", "ENDINGS_SLOTS=1", "ENDINGS_TIMEOUT_S=3600", *command]
     with (stage.running(holdfast, command, nodes=1) as running,
           concurrent.futures.ThreadPoolExecutor() as pool):

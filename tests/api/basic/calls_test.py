@@ -10,7 +10,7 @@ from tests.api.basic.basic_node import SERVICE, BasicNode, message_type
 from tests.api.http.http_node import HOLDFAST
 from tests.harness import overlap
 from tests.harness.process import run, temporary_folder
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.wait import PATIENCE_S
 
 MIB = 1 << 20
 OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"

@@ -35,7 +35,7 @@ import type { GroupInfo, GroupName, ListGroupsOptions, UpdateGroupOptions } from
 import * as historyCalls from './calls/history';
 import type { EditJobOptions, GetJobOptions, ListJobsOptions } from './calls/history';
 import * as jobCalls from './calls/jobs';
-import type { CompleteOptions, ReleaseOptions, ReserveOptions } from './calls/jobs';
+import type { CompleteOptions, KickOptions, ReleaseOptions, ReserveOptions } from './calls/jobs';
 import * as pushCalls from './calls/push';
 import type { PushOptions, RotatePushSecretOptions } from './calls/push';
 import * as queueCalls from './calls/queues';
@@ -458,7 +458,7 @@ export class Client {
    * Makes up to `maxJobs` buried jobs ready. A job stays buried if an unfinished one has its dedup
    * key; see the guard `kick_doubles_job`.
    */
-  kick(queue: string, maxJobs: number, options?: jobCalls.KickOptions): Promise<number> {
+  kick(queue: string, maxJobs: number, options?: KickOptions): Promise<number> {
     return jobCalls.kick(this, queue, maxJobs, options);
   }
 
