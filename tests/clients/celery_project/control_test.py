@@ -19,7 +19,7 @@ class Revocations(Case):
         shop = self.shop()
         revoked = [shop["run"].apply_async(["revoked"], countdown=wait) for wait in (None, 1000)]
         shop.app.control.revoke([task.id for task in revoked])
-        shop.hf.kick(shop.queue(), 1)
+        shop.hf.kick(shop.queue(), 1, delayed=True)
         kept = shop["run"].apply_async(["kept"], countdown=0.1)
         worker = shop.worker()
         for task in revoked:
@@ -35,7 +35,7 @@ class Revocations(Case):
         result_of(shop["echo"].delay(1))  # It has read the recent revocations, and hears no more.
         task = shop["run"].apply_async(["revoked"], countdown=1000)
         task.revoke()
-        shop.hf.kick(shop.queue(), 1)
+        shop.hf.kick(shop.queue(), 1, delayed=True)
         self.assertRaises(TaskRevokedError, result_of, task)
 
     def test_id_can_be_used_again_and_its_revocation_is_removed(self):
@@ -102,7 +102,7 @@ class UnreadableRevocations(Case):
 
     def test_countdown_holds_up_neither_other_tasks_nor_a_reconnection(self):
         self.site["echo"].apply_async([1], countdown=1000)
-        self.site.hf.kick(self.site.queue(), 1)
+        self.site.hf.kick(self.site.queue(), 1, delayed=True)
         self.start_without("cover", "check whether a countdown is revoked")
         self.site["echo"].delay(2)
         wait_until(lambda: self.task_count() == 1)
