@@ -269,6 +269,7 @@ absl::Status BasicLoad::Start() {
     queue.set_name(lanes_.back()->queue());
     queue.mutable_default_lease()->set_seconds(BasicLeaseSeconds(is_gentle_));
     queue.mutable_retry_policy()->set_max_attempts(is_gentle_ ? 1 : 1000);
+    queue.mutable_retry_policy()->mutable_backoff_min()->set_seconds(0);
     request.mutable_update_mask()->add_paths("*");
     RETURN_IF_ERROR(client.Call(&v1::Holdfast::Stub::UpdateQueue, request).status());
     lanes_.back()->Start();

@@ -56,6 +56,7 @@ class Probe {
     v1::UpdateQueueRequest request;
     request.mutable_queue()->set_name(queue_);
     request.mutable_queue()->mutable_retry_policy()->set_max_attempts(3);
+    request.mutable_queue()->mutable_retry_policy()->mutable_backoff_min()->set_seconds(0);
     request.mutable_update_mask()->add_paths("retry_policy");
     return client_.Call(&Stub::UpdateQueue, request).ok();
   }

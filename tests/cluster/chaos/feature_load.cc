@@ -71,6 +71,7 @@ absl::Status FeatureLoad::CreateQueues() {
   if (options_.one_attempt) {
     v1::UpdateQueueDefaultsRequest defaults;
     defaults.mutable_retry_policy()->set_max_attempts(1);
+    defaults.mutable_retry_policy()->mutable_backoff_min()->set_seconds(0);
     RETURN_IF_ERROR(client_.Call(&v1::Holdfast::Stub::UpdateQueueDefaults, defaults).status());
   }
   std::vector<std::string> names = {kRatedQueue, kUniqueQueue};
@@ -84,6 +85,7 @@ absl::Status FeatureLoad::CreateQueues() {
     queue.set_max_jobs(kFeatureQueueJobsMax);
     // Burying frees a unique key, so the other runs retry without a limit.
     queue.mutable_retry_policy()->set_max_attempts(options_.one_attempt ? 1 : 0);
+    queue.mutable_retry_policy()->mutable_backoff_min()->set_seconds(0);
     if (name == kRatedQueue) {
       queue.mutable_max_rate()->set_jobs(kRatedQueueRate.jobs_per_second);
       queue.mutable_max_rate()->set_burst(kRatedQueueRate.burst);

@@ -29,7 +29,7 @@ BODY_BYTES_MAX = 65535
 # Most of a conversation's time goes to elections and timeouts.
 PARALLEL = 3
 # With it, the queues of a new cluster follow beanstalkd's rules.
-NO_RETRY_POLICY = ("queue", "defaults", "--max-attempts", "0", "--backoff-min", "0")
+NO_RETRY_POLICY = ("queue", "defaults", "--max-attempts", "unlimited", "--backoff-min", "0")
 
 
 @contextlib.contextmanager

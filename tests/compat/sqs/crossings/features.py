@@ -109,8 +109,20 @@ class Features(Case):
         self.delete(url, old)
         self.assertEqual(bodies(self.receive(url)), ["a1"])
 
-    def test_a_cancelled_message_frees_its_group(self) -> None:
+    def test_a_cancelled_message_keeps_its_group_until_it_is_deleted(self) -> None:
         url = self.create_fifo()
+        self.send_all(url, "a1", "a2")
+        message = self.take(url)
+        self.node.cli("jobs", "cancel", int(message["Attributes"]["SequenceNumber"]))
+        self.hide(url, message, HOUR_S)
+        self.assertEqual(self.receive(url), [])
+        poll = self.begin_poll(url)
+        self.delete(url, message)
+        self.assertEqual(bodies(finish(poll).json["Messages"]), ["a2"])
+
+    def test_a_cancelled_message_frees_its_group_under_cancel_now(self) -> None:
+        url = self.create_fifo()
+        self.set_options(url, "--cancel=now")
         self.send_all(url, "a1", "a2")
         message, poll = self.take(url), self.begin_poll(url)
         self.node.cli("jobs", "cancel", int(message["Attributes"]["SequenceNumber"]))
@@ -138,10 +150,8 @@ class Features(Case):
 
     def test_a_message_that_expires_in_flight_frees_its_group(self) -> None:
         url = self.create_fifo()
-        self.set_options(url, "--ttl=1s")
-        self.send_all(url, "a1")
+        self.node.cli("enqueue", name_of(url), "a1", "--group=a", "--ttl=1s")
         self.receive(url, VisibilityTimeout=1)
-        self.set_options(url, "--ttl=1h")
         self.send_all(url, "a2")
         self.assertEqual(self.take(url)["Body"], "a2")
         self.assertEqual(self.counts(url), (0, 1, 0))

@@ -34,7 +34,9 @@ class SettingsCase(Case):
         self.folder = pathlib.Path(self.enterContext(temporary_folder()))
 
     def options(self, url: str) -> Any:
-        return self.native("GetQueue", name=name_of(url)) | dict.fromkeys(
+        queue = self.native("GetQueue", name=name_of(url))
+        queue.get("labels", {}).pop("holdfast:applied", None)  # apply's record is no setting
+        return queue | dict.fromkeys(
             ("name", "create_time", "update_time", "revision", "shard", "counts", "totals",
              "oldest_ready_age"))
 
@@ -234,7 +236,9 @@ class DeclaredQueues(SettingsCase):
     def test_waiting_fifo_messages_keep_their_retention_but_get_the_new_delay(self) -> None:
         name = name_of(self.create_fifo(DelaySeconds=900))
         job = self.send(name, "a1", **ordered("a1"))["SequenceNumber"]
-        self.apply_twice({name: {"sqs": {"FifoQueue": True, RETENTION: 6 * HOUR_S}}})
+        declared = {name: {"sqs": {"FifoQueue": True, RETENTION: 6 * HOUR_S}}}
+        self.assertRegex(self.apply(declared, code=1).stderr, "DelaySeconds.*omitted_setting_reset")
+        self.apply_twice(declared, **MAY_RESET)
         self.send(name, "a2", **ordered("a2"))
         self.assertEqual(self.age_at(job, "expire_time"), 4 * DAY_S)
         self.assertEqual(bodies(wait_until(lambda: self.receive(name, WaitTimeSeconds=20))),
