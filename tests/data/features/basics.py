@@ -7,6 +7,7 @@ from tests.data.beanstalk import Beanstalk
 from tests.data.features.feature import (
     DAY,
     FAILURE,
+    FROM_ANY,
     MONTH,
     YEARS,
     Feature,
@@ -71,8 +72,7 @@ class Basics(Feature):
         expect(self._still_valid(notes["leases"]), {False})
 
     def _still_valid(self, leases: list[Any]) -> set[bool]:
-        return {"error" not in result
-                for result in self._node.call("Delete", leases=leases)["results"]}
+        return {self._deletes(lease) for lease in leases}
 
     def _tokens(self) -> None:
         limits = {"connections": 50, "calls_per_second": 1000, "bytes_per_second": 1 << 20,
@@ -120,11 +120,11 @@ class Basics(Feature):
         self._node.call("PurgeQueue", queue=self._name("purged"))
         self._node.call("DeleteQueue", name=self._name("deleted"))
         self._enqueue("purged", job("after the purge", delay=YEARS))
-        self._node.call("Kick", queue=self._name("purged"), max_jobs=1)
+        self._node.call("Kick", queue=self._name("purged"), max_jobs=1, **FROM_ANY)
 
     def _failures(self) -> None:
         """One job gets a record of each cause, and another waits for its retry."""
-        self._set("failures", retry_policy={"max_attempts": 3})
+        self._set("failures", retry_policy={"max_attempts": 3, "backoff_min": "0s"})
         [job_id] = self._enqueue("failures", job("fails"))
         self._settle("Release", self._reserve("failures"), mode="RELEASE_MODE_FAIL",
                      failure=FAILURE)

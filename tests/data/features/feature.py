@@ -13,6 +13,8 @@ MONTH = f"{30 * 86400}s"
 YEARS = f"{3000 * 86400}s"
 FAILURE = {"type": "Timeout", "message": "no answer in 5 s ✗", "stack": "a.py:1\nb.py:2",
            "worker": "worker-1"}
+# The default of a kick up to 0.5.0.
+FROM_ANY = {"from": "KICK_FROM_BURIED_ELSE_DELAYED"}
 
 Notes = dict[str, Any]
 
@@ -73,6 +75,9 @@ class Feature:
     def _name(self, name: str) -> str:
         return f"{self._prefix}.{name}"
 
+    def _level(self) -> int:
+        return int(self._node.call("Cluster/GetCluster")["feature_level"])
+
     def _set(self, queue: str, **options: Any) -> Any:
         return self._node.call("UpdateQueue", queue={"name": self._name(queue), **options},
                                update_mask=",".join(options))
@@ -108,6 +113,19 @@ class Feature:
         request |= {"lease": lease} if method == "Complete" else {"leases": [lease]}
         [result] = self._node.call(method, **request)["results"]
         assert not result.get("error"), result
+
+    def _end_cancelled(self, lease: Any) -> None:
+        """Releases a cancelled job, which ends it."""
+        expect_refusal("JOB_NOT_FOUND", lambda: self._node.call("Release", leases=[lease]))
+
+    def _deletes(self, lease: Any, **request: Any) -> bool:
+        """Deletes the lease's job. Returns False if the lease is invalid."""
+        try:
+            self._settle("Delete", lease, **request)
+        except Refused as error:
+            assert "LEASE_INVALID" in str(error), error
+            return False
+        return True
 
     def _peek(self, job_id: str) -> Any:
         return self._node.call("Peek", job_id=job_id, with_finished=True)["job"]

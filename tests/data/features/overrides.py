@@ -3,6 +3,7 @@
 from typing import Any
 
 from tests.data.features.feature import DAY, YEARS, Feature, Notes, bodies, expect, job
+from tests.data.json_node import Refused
 
 
 class GroupOverrides(Feature):
@@ -71,8 +72,13 @@ class GroupCaps(Feature):
 
     def _offer(self, group: str, **request: Any) -> int:
         """Enqueues four jobs, and returns how many the group has accepted."""
-        results = self._node.call("Enqueue", queue=self._name("caps"),
-                                  jobs=[job(group, group=group)] * 4, **request)["results"]
-        errors = [str(result["error"]) for result in results if result.get("error")]
+        jobs = [job(group, group=group)] * 4
+        if self._level() >= 10:
+            request["per_job_results"] = True
+        try:
+            response = self._node.call("Enqueue", queue=self._name("caps"), jobs=jobs, **request)
+            errors = [str(result["error"]) for result in response["results"] if result.get("error")]
+        except Refused as error:  # A call whose jobs all fail has the first job's status.
+            errors = [str(error)] * len(jobs)
         assert all("QUEUE_FULL_JOBS" in error and "group" in error for error in errors), errors
-        return len(results) - len(errors)
+        return len(jobs) - len(errors)

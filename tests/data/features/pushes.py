@@ -98,7 +98,7 @@ class Pushes(PushFeature):
 
     def check(self, notes: Notes) -> None:
         repeat = self._first("hang", "flight")
-        expect(repeat.headers["webhook-id"] == notes["webhook_id"], not self._restored)
+        expect(repeat.headers["webhook-id"], notes["webhook_id"])
         expect((repeat.body, repeat.headers["X-Api-Key"]), ("in flight", "k"))
         expect_signatures(repeat, OLD_KEY, NEW_KEY)
         self._wait_for(notes["flight"], "FINISHED")

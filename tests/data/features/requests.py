@@ -68,18 +68,21 @@ class Slots(Feature):
 class RequestContents(Feature):
     GATES = ("RequestContents",)
 
-    def _warnings(self, body: str) -> list[str]:
-        response = self._node.call("Enqueue", queue=self._name("contents"), jobs=[job(body)],
-                                   request_id="contents")
-        return [warning["code"] for warning in response.get("warnings", ())]
+    def _send(self, body: str) -> Any:
+        return self._node.call("Enqueue", queue=self._name("contents"), jobs=[job(body)],
+                               request_id="contents")
 
     def fill(self) -> Notes:
-        self._warnings("first")
+        self._send("first")
         return {}
 
     def check(self, notes: Notes) -> None:
-        expect(["request_id_reused" in self._warnings(body) for body in ("first", "other")],
-               [False, True])
+        repeat = self._send("first")
+        expect((repeat["replayed"], repeat.get("warnings", [])), (True, []))
+        if self._level() >= 10:
+            expect_refusal("INVALID_FIELD", lambda: self._send("other"))
+        else:
+            expect(self._send("other"), repeat)
         expect(bodies(self._take("contents")), ["first"])
 
 
@@ -157,8 +160,7 @@ class HandOuts(Feature):
             != "WORKER_STATE_ACTIVE", "the worker to leave")
 
     def check(self, notes: Notes) -> None:
-        [late] = self._node.call("Delete", leases=[notes["late"]], allow_late=True)["results"]
-        expect("error" in late, self._restored)
+        expect(self._deletes(notes["late"], allow_late=True), not self._restored)
         if not self._restored:
             # The job gets its key back, and the queue its only rate token.
             self._take("undelivered", request_id="open", give_back=True)

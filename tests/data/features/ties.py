@@ -85,7 +85,7 @@ class WaitingCancels(_BatchFeature):
             expect(self._take("cancels"), [])
             [touched] = self._node.call("Touch", leases=[lease])["results"]
             expect(touched["cancel_requested"], True)
-            self._node.call("Release", leases=[lease])
+            self._end_cancelled(lease)
         self._expect_cancelled(lease)
 
     def check_a_year_later(self, notes: Notes) -> None:

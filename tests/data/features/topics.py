@@ -157,9 +157,7 @@ class PushReceipts(_Topic):
         for push in self._receiver.at(self._path("500", "events")):
             self._wait_for(push.headers["Holdfast-Job-Id"], "FINISHED")
         expect(self._received("200", "events"), [])
-        # A letter stores its id when it arrives. Until then, a restore changes it like any job's.
-        changed = dict(self._webhook_ids("500").items() - notes["ids"].items())
-        expect(list(changed), ["in transit"] if self._restored else [])
+        expect(self._webhook_ids("500"), notes["ids"])
 
     def check_a_year_later(self, notes: Notes) -> None:
         self.check(notes)

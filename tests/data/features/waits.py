@@ -2,7 +2,17 @@
 
 from typing import Any
 
-from tests.data.features.feature import DAY, FAILURE, MONTH, Feature, Notes, bodies, expect, job
+from tests.data.features.feature import (
+    DAY,
+    FAILURE,
+    FROM_ANY,
+    MONTH,
+    Feature,
+    Notes,
+    bodies,
+    expect,
+    job,
+)
 from tests.data.features.history import result
 
 
@@ -126,7 +136,7 @@ class Cleanups(_Replaying):
         self._node.call("DeleteJobs", job_ids=[notes["armed"]])
         if not self._restored:
             expect(self._take("cancels-undos"), [])
-            self._node.call("Release", leases=[notes["running"]])
+            self._end_cancelled(notes["running"])
         for queue in "undos", "cancels-undos":
             expect(bodies([self._next(queue)]), ["undo"])
 
@@ -153,7 +163,8 @@ class Interventions(_Replaying):
 
         for queue, wakes in (("asleep", False), ("awake", True)):
             self._suspend(self._begin(queue), row("SLEEP", "nap", delay=DAY), delay=DAY)
-            self._node.call("Kick", queue=self._name(queue), max_jobs=1, include_sleeping=wakes)
+            self._node.call("Kick", queue=self._name(queue), max_jobs=1, include_sleeping=wakes,
+                            **FROM_ANY)
 
         failed = self._begin("repeated")
         self._settle("Complete", failed["lease"], mode="COMPLETE_MODE_BURY", failure=FAILURE,
@@ -242,7 +253,7 @@ class LateCleanups(_Replaying):
     def check(self, notes: Notes) -> None:
         if not self._restored:
             expect(self._take("cancels-last"), [])
-            self._node.call("Release", leases=[notes["lease"]])
+            self._end_cancelled(notes["lease"])
         self.check_a_year_later(notes)
 
     def check_a_year_later(self, notes: Notes) -> None:
