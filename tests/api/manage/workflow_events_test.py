@@ -184,7 +184,7 @@ class WhyTest(EventCase):
         self.expect(int(leaf["id"]), "cancelling", since=True, until_s=HOUR_S)
         self.node.await_metric("holdfast_outbox_longest_wait_seconds", 0)
         self.assertEqual(self.reserve(), [])
-        self.node.call("Release", leases=[leaf["lease"]])
+        self.node.post("Holdfast/Release", 404, leases=[leaf["lease"]])
         self.assert_runs("flows", ids[0])
 
 
