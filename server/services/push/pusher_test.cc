@@ -374,6 +374,7 @@ TEST_F(PusherTest, ResumeReachesTheJobsOfAnEarlierLeaderAndRenewsNoAttempts) {
 }
 
 TEST_F(PusherTest, SerialServerSeesNoRepeatFromTwoQueuesANewUrlOrANewLeader) {
+  settings_.timeout = Seconds(10);
   int64_t busy_until = 0;
   receiver_ = [&](const Request& request) {
     busy_until = std::max(busy_until, request.micros) + 4 * kSecond;
@@ -401,6 +402,7 @@ TEST_F(PusherTest, SerialServerSeesNoRepeatFromTwoQueuesANewUrlOrANewLeader) {
 }
 
 TEST_F(PusherTest, JobsThatHangDoNotKeepOthersOut) {
+  settings_.timeout = Seconds(10);
   receiver_ = [](const Request& request) {
     if (request.body != "hang") return Reply{.micros = 100 * kMilli};
     return Reply{.answer = {}, .micros = 10 * kSecond};
