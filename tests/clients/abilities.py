@@ -147,7 +147,8 @@ class Trial:
             assert self.stage.job(job_id)["state"] == "JOB_STATE_RESERVED"
             self.ask("settle", how=how)
             assert self.stage.job(job_id)["state"] == f"JOB_STATE_{state}", how
-            self.stage.call("KickJobs", job_ids=[job_id])
+            if how == "bury":
+                self.stage.call("KickJobs", job_ids=[job_id])
 
     def typed_queue(self) -> None:
         task = self.stage.task("ok")
