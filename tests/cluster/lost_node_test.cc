@@ -121,14 +121,20 @@ class LostNodeTest : public testing::GrowingCluster {
 TEST_F(LostNodeTest, OneThatIsKilledHoldsOnlyWhatIsToBeKept) {
   Put("released");
   Put("kept");
+  Put("late");
   Stream released(connections_[2]->stub(), "released", v1::ON_DISCONNECT_RELEASE);
   Stream kept(connections_[2]->stub(), "kept", v1::ON_DISCONNECT_EXPIRE);
+  Stream late(connections_[2]->stub(), "late", v1::ON_DISCONNECT_RELEASE);
   const v1::Job first = released.NextJob();
   const v1::Job second = kept.NextJob();
+  const v1::Job third = late.NextJob();
   nodes_[2]->Kill();
   AwaitReady("released");
-  EXPECT_FALSE(Delete(first.lease())) << "it is nobody's any more";
   EXPECT_GT(Take("released").lease().token(), first.lease().token());
+  EXPECT_FALSE(Delete(first.lease())) << "another worker has the job";
+  AwaitReady("late");
+  EXPECT_TRUE(Delete(third.lease())) << "the job has not been handed out again";
+  EXPECT_EQ(Counts("late").ready(), 0u);
   EXPECT_EQ(Counts("kept").reserved(), 1u);
   EXPECT_TRUE(Delete(second.lease())) << "its worker lives, and is done";
 }
