@@ -13,11 +13,11 @@
 //   - A job that is cancelled, purged or deleted by its ttl frees the key if it has never been
 //     handed out (Job::reserves is 0). Otherwise its window stays, with `was_cancelled`. So does
 //     that of a cancelled job whose lease continues. Every other end keeps the window as it is.
-//   - After the default window, a ready or delayed job that has never been handed out still stops a
-//     job with the same ContentOf that is due at most kSameDueSlack earlier. Both jobs need
-//     OnRepeat::kKeep, and neither may be a tick or an edit, begin buried or have its own window.
-//     The queue must have had the default window at both enqueues, and must not have forgotten the
-//     key. The content of a pending job is its payload_digest.
+//   - After the default window, a ready or delayed job without a ttl that has never been handed
+//     out still stops a job with the same ContentOf that is due at most kSameDueSlack earlier. Both
+//     jobs need OnRepeat::kKeep, and neither may be a tick or an edit, begin buried or have its own
+//     window. The queue must have had the default window at both enqueues, and must not have
+//     forgotten the key. The content of a pending job is its payload_digest.
 //   - A job that is done passes the key to its follow-up in the same queue, unless that joins its
 //     batch, has DedupScope::kWindow, or has the same content and no delay.
 //

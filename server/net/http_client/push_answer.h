@@ -26,7 +26,7 @@ struct PushAnswer {
   // With is_unsent: the request had begun to leave, so the receiver may have it.
   bool was_interrupted = false;
   // A 2xx without chunks or a length, whose connection broke or was still open at the timeout. It
-  // counts as a success, although the receiver may have crashed.
+  // counts as a failure, because the receiver may have crashed.
   bool was_reset = false;
 };
 using PushAnswered = absl::AnyInvocable<void(PushAnswer) &&>;

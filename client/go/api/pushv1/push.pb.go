@@ -1331,7 +1331,7 @@ type SubscriberActivity struct {
 	// True: the adaptive pace allows no further request now, although `concurrency` would. False
 	// while it is failing, and for a minute after it has asked for a pause.
 	Paced bool `protobuf:"varint,7,opt,name=paced,proto3" json:"paced,omitempty"`
-	// Its 2xx responses that had no length and did not end cleanly. Their jobs count as delivered. A
+	// Its 2xx responses that had no length and did not end cleanly. Each counts as a failure. A
 	// new leader starts from 0.
 	UnfinishedResponses uint64 `protobuf:"varint,8,opt,name=unfinished_responses,json=unfinishedResponses,proto3" json:"unfinished_responses,omitempty"`
 	unknownFields       protoimpl.UnknownFields
