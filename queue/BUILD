@@ -21,6 +21,7 @@ holdfast_package(
     ],
     optimize_tests = True,
     private = [
+        "commands/admission.h",
         "commands/children.h",
         "commands/collect.h",
         "commands/commands.h",
@@ -33,6 +34,7 @@ holdfast_package(
         "commands/needs.h",
         "commands/pending_jobs.h",
         "commands/reserve.h",
+        "commands/restored_keys.h",
         "commands/retiming_pass.h",
         "commands/set_aside.h",
         "commands/turn_plan.h",

@@ -10,6 +10,7 @@ holdfast_package(
         "//base:grpc",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//cli",
         "//client",
         "//proto/google/rpc",

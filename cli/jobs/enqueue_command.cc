@@ -179,7 +179,12 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     }
     const auto response = has_batch ? EnqueueIntoBatch(context, request)
                                     : context->Call(&v1::Holdfast::Stub::Enqueue, request);
-    if (!response.has_value()) break;
+    if (!response.has_value()) {
+      // The jobs of earlier calls stay. A last call with an unknown outcome may have closed it.
+      const bool is_open = now < left || context->exit_code() == kExitRefused;
+      if (left < arguments.count && is_open) SayBatchIsOpen(arguments.batch);
+      break;
+    }
     if (arguments.wait.has_value() && response->results_size() == 1 &&
         !response->results(0).has_error()) {
       return AwaitEnqueuedJob(context, arguments.queue, response->results(0), *arguments.wait);
@@ -364,7 +369,9 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   command->get_option("--run-at")->excludes("--delay");
   CLI::Option* const key = command->get_option("--dedup-key");
   AddEnqueueAttributeFlags(command, arguments.get());
-  command->add_option("--count", arguments->count, "Number of copies")
+  command
+      ->add_option("--count", arguments->count,
+                   "Number of copies. Each call adds up to 1,000, all or none")
       ->check(CLI::Range(uint64_t{1}, kCountMax));
   CLI::Option* const lines = command->add_option(
       "--lines", arguments->lines,
@@ -379,7 +386,8 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->needs(lines)
       ->excludes(raw, key);
   command->add_option("--request-id", arguments->request_id,
-                      "Repeating the command with the same id within 5 minutes adds nothing");
+                      "Repeating the command with the same id within 5 minutes adds nothing. Other "
+                      "jobs under that id are rejected");
   command
       ->add_option("--request-sequence", arguments->request_sequence,
                    "For 30 days, only a higher number adds a job under this --request-id")

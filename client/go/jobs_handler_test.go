@@ -300,7 +300,8 @@ func TestOneBadJobCannotBuryTheOthers(t *testing.T) {
 			equal(s, s.counts().TotalEnqueued, 3)
 		},
 		"error_fails_all_and_last_attempts_run_alone": func(s *scene) {
-			s.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 2}})
+			atOnce := &pb.RetryPolicy{MaxAttempts: 2, BackoffMin: durationpb.New(0)}
+			s.configure(&pb.Queue{RetryPolicy: atOnce})
 			s.fill(3)
 			equal(s, s.work(6, 3, rejectOne(errBadRow)), outcomes{holdfast.Done: 2, holdfast.Failed: 4})
 			equal(s, len(s.seen()), 4)
@@ -399,7 +400,8 @@ func TestCallKeepsTheOrderOfARun(t *testing.T) {
 		},
 		"shared_error_counts_for_the_whole_run": func(s *scene) {
 			twice := &pb.RetryPolicy{MaxAttempts: 2, BackoffMin: slowRetries.BackoffMin}
-			s.configure(&pb.Queue{GroupRuns: true, RetryPolicy: twice})
+			const next = pb.GroupFailure_GROUP_FAILURE_NEXT
+			s.configure(&pb.Queue{GroupRuns: true, GroupFailure: next, RetryPolicy: twice})
 			s.fill(4, holdfast.Group("g"))
 			many := holdfast.JobsOptions{MaxJobs: 4, MaxWait: time.Hour}
 			holdfasttest.Work(s, s.worker(holdfast.WorkerOptions{}, many, rejectOne(errBadRow)))

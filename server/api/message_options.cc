@@ -136,6 +136,11 @@ class OptionField {
   void Fill(Enum value, v1::Queue* out) const {
     reflection_->SetEnumValue(out, field_, static_cast<int>(value) + 1);
   }
+  // Clients from before CANCEL_MODE_AUTO know only its absence.
+  void Fill(CancelMode value, v1::Queue* out) const {
+    reflection_->SetEnumValue(out, field_,
+                              value == CancelMode::kAuto ? 0 : static_cast<int>(value) + 1);
+  }
   void Fill(const std::string& value, v1::Queue* out) const {
     reflection_->SetString(out, field_, value);
   }
@@ -231,6 +236,18 @@ Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& polic
   }
   out->multiplier_percent = policy.multiplier_percent();
   return nullptr;
+}
+
+RetryPolicy WithInheritedBackoff(const v1::RetryPolicy& given, const RetryPolicy& in_force) {
+  RetryPolicy policy;
+  CHECK(ReadRetryPolicy("", given, &policy) == nullptr);
+  if (in_force.backoff_min == LogDuration()) return policy;
+  if (!given.has_backoff_max()) policy.backoff_max = in_force.backoff_max;
+  if (given.multiplier_percent() == 0) policy.multiplier_percent = in_force.multiplier_percent;
+  policy.backoff_min = policy.backoff_max == LogDuration()
+                           ? in_force.backoff_min
+                           : std::min(in_force.backoff_min, policy.backoff_max);
+  return policy;
 }
 
 Violation ReadRateLimit(const std::string& field, const v1::RateLimit& rate, RateLimit* out) {

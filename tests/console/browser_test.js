@@ -309,14 +309,9 @@ async function groupsSayWhyTheyWait() {
   await server.call('Holdfast/Release', { leases: held.leases, delay: '0s', hold_group: '3000s' });
   const busy = await startGroup(queue, 'initech');
   const fast = await startGroup(queue, 'stark');
-  await server.call('Holdfast/DeleteJobs', {
-    job_ids: [fast.id, fast.next],
-    cancel_reserved: true,
-  });
-  await server.call('Holdfast/DeleteJobs', {
-    job_ids: [(await startGroup(queue, 'stark')).id],
-    cancel_reserved: true,
-  });
+  await server.call('Holdfast/DeleteJobs', { job_ids: [fast.next] });
+  await server.call('Holdfast/Delete', { leases: fast.leases });
+  await server.call('Holdfast/Delete', { leases: (await startGroup(queue, 'stark')).leases });
   await server.enqueue(queue, ['free'], { group: 'umbrella' });
 
   const [extra] = await server.enqueue(queue, ['extra'], { group: 'acme', buried: true });
@@ -346,8 +341,9 @@ async function groupsSayWhyTheyWait() {
   await user.confirm(`Delete job ${delayed.id} of ${queue}`);
   await server.call('Holdfast/PauseQueue', { queue });
   await user.click('End holds', user.row('hooli'));
-  await user.sees('It also ends the pause');
-  await user.confirm(`Resume ${queue}`);
+  await user.confirm(`End the holds in ${queue}`);
+  assert((await server.call('Holdfast/GetQueue', { name: queue })).paused);
+  await user.click('Resume');
   await waitUntil(async () => {
     const { groups } = await server.call('Holdfast/ListGroups', { queue, only_waiting: true });
     return groups.map(({ name }) => name).join() === 'initech,stark';

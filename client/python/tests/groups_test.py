@@ -148,7 +148,8 @@ class WorkerTest(NodeTest):
             ({"group_runs": True, "group_failure": "wait"}, "x" * 900_000),  # several messages
         ):
             self.queue += "x"
-            self.hf.update_queue(self.queue, retry_policy=RetryPolicy(0, 0.01, 0.01), **options)
+            policy = RetryPolicy("unlimited", 0.01, 0.01)
+            self.hf.update_queue(self.queue, retry_policy=policy, **options)
             ran = {"a": [], "b": []}
             for group in ran:
                 self.hf.enqueue_many(self.queue, [[n, padding] for n in range(8)], group=group)
@@ -173,7 +174,7 @@ class WorkerTest(NodeTest):
         self.assertEqual((ran, rest), ([0, 1], [(2, 0), (3, 0)]))
 
     def test_a_stop_or_a_lost_lease_gives_the_rest_of_a_run_back(self):
-        self.hf.update_queue(self.queue, group_runs=True)
+        self.hf.update_queue(self.queue, group_runs=True, cancel_mode="now")
         first, *_ = self.hf.enqueue_many(self.queue, range(3), group="a")
         ran, go = [], threading.Event()
         worker = self.work(lambda job: ran.append(job.data) or go.wait(PATIENCE_S), lease="1h")

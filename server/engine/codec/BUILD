@@ -7,6 +7,7 @@ holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
     private = [
         "command_levels.h",
+        "command_switch.h",
         "job_spec_codec.h",
         "list_codec.h",
         "outbox_command_codec.h",
@@ -16,6 +17,7 @@ holdfast_package(
     spare_units = 2,
     test_deps = [
         "//queue/testing",
+        "//server/engine/testing:golden_level10",
         "//server/engine/testing:golden_level7",
         "//server/engine/testing:golden_level8",
         "//server/engine/testing:random_values",

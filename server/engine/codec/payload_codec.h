@@ -82,6 +82,7 @@ struct Envelope {
   std::string_view trace_header = {};  // at most kTraceHeaderBytesMax
   // As the client gave it, if the dedup key is derived from it. At most kDedupKeyBytesMax.
   std::string_view dedup_id = {};
+  std::string_view restore_key = {};  // a copy of JobSpec::restore_key
 
   bool operator==(const Envelope&) const = default;
 };
@@ -174,6 +175,11 @@ bool IsTypedPayload(std::string_view bytes);
 
 // The digest that travels in the command and stands in the job's row: XXH3-64 of the bytes.
 uint64_t PayloadDigest(std::string_view bytes);
+
+// For JobSpec::content_digest: the PayloadDigest of the payload without its provenance and its
+// trace attributes. 0 if it has neither, or is malformed. Logged results depend on it, so it can
+// never change.
+uint64_t ContentDigest(std::string_view bytes);
 
 }  // namespace holdfast
 

@@ -75,7 +75,7 @@ void FillPage(const CallPtr& call, QueuePage page) {
 void ReplyWithQueue(Call* call, const QueueOptions& options, std::optional<PushSettings> push,
                     const std::string& counts) {
   if (push && !call->caller().May(auth::Permission::kManage, call->queue())) {
-    push = WithoutPushSecrets(*std::move(push));
+    push = WithSubscriberLabels(*std::move(push));
   }
   std::string json = R"({"queue":{)";
   AppendSettings(call->target(), options, push ? &*push : nullptr, &json);
@@ -132,15 +132,6 @@ std::string AuditDetailOf(const Subscribers& subscribers) {
   return detail;
 }
 
-SettingWarnings WarningsOfChange(const QueueChange& change, const QueueOptions& before,
-                                 const QueueDraft& after) {
-  SettingWarnings found = OptionWarnings(after.options, after.fields);
-  const SettingWarnings of_ttl = TtlWarnings(before, after.options, after.jobs_with_ttl);
-  found.insert(found.end(), of_ttl.begin(), of_ttl.end());
-  if (change.has_alerts) found.push_back({.kind = &kWarnIronAlertsIgnored});
-  return found;
-}
-
 // An edit may be repeated or fail, so its warnings wait until it is stored.
 struct EditWarnings {
   SettingWarnings settings = {};
@@ -177,8 +168,7 @@ void FinishPushEdit(const Call& call, const std::optional<PushSettings>& before,
   if (!draft->push) return;
   const PushSettings old = before.value_or(PushSettings());
   NoteSubscriberCreators(old.subscribers, call.caller().name(), &draft->push->subscribers);
-  add(RemovalWarnings(old, *draft->push));
-  add(SharingWarnings(old, *draft->push));
+  add(SubscriberChangeWarnings(call.queue(), old, *draft->push));
 }
 
 void ChangeQueue(const CallPtr& call, Existence existence) {
@@ -195,7 +185,6 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
     if (existence == Existence::kRequire && !draft->exists) {
       return std::optional(FailureOf(OutcomeCode::kQueueNotFound));
     }
-    const QueueOptions before = draft->options;
     const std::optional<PushSettings> pushed = draft->push;
     TreatUntypedAsNew(draft);
     // A queue that came into being with its first job has no settings yet.
@@ -203,7 +192,8 @@ void ChangeQueue(const CallPtr& call, Existence existence) {
       SetDefaults(draft);
     }
     std::optional<Failure> failure = ApplyChange(change, call->target(), draft);
-    *warnings = {.settings = WarningsOfChange(change, before, *draft)};
+    *warnings = {};
+    if (change.has_alerts) warnings->settings.push_back({.kind = &kWarnIronAlertsIgnored});
     if (change.type || change.subscribers) {
       AdoptOrWarn(change.subscribers.value_or(Subscribers()), call->target(), draft,
                   warnings.get());
@@ -242,11 +232,9 @@ void ChangeSubscribers(const CallPtr& call, SubscriberParts parts,
     merge(filtered, &draft->push->subscribers);
     NoteSubscriberCreators(earlier.subscribers, call->caller().name(), &draft->push->subscribers);
     // A call that gives only names removes them on purpose.
-    warnings->settings =
-        parts == SubscriberParts::kAll ? RemovalWarnings(earlier, *draft->push) : SettingWarnings();
-    if (parts == SubscriberParts::kAll) AdoptOrWarn(given, call->target(), draft, warnings.get());
-    const SettingWarnings shared = SharingWarnings(earlier, *draft->push);
-    warnings->settings.insert(warnings->settings.end(), shared.begin(), shared.end());
+    if (parts == SubscriberParts::kOnlyNames) return std::nullopt;
+    warnings->settings = SubscriberChangeWarnings(call->queue(), earlier, *draft->push);
+    AdoptOrWarn(given, call->target(), draft, warnings.get());
     return std::nullopt;
   };
   EditQueue(call->engine(), call->queue(), call->client(), edit,
@@ -306,17 +294,9 @@ void DeleteQueue(const CallPtr& call) {
   if (const absl::Status body = CheckUnusedBody(call->request().body); !body.ok()) {
     return call->Fail(body);
   }
-  // IronMQ's users expect the subscribers to go, but they cannot see schedules.
-  const QueueQuery query = {.queue = call->queue(), .stale = true};
-  call->engine()->Ask(query, [call](const QueueResult& read) {
-    const bool has_schedules = !read.queues.empty() && read.queues.front().schedule_bytes > 0;
-    call->Execute(DeleteQueueCommand{.queue = call->queue()},
-                  [call, has_schedules](const ExecuteResult& result) {
-                    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
-                    if (has_schedules)
-                      NoteSettingWarnings({{&kWarnQueueDeleteRemovesMore, ""}}, call->queue());
-                    call->Confirm("Deleted");
-                  });
+  call->Execute(DeleteQueueCommand{.queue = call->queue()}, [call](const ExecuteResult& result) {
+    if (const auto failure = WholeFailure(result, 0)) return call->Fail(*failure);
+    call->Confirm("Deleted");
   });
 }
 

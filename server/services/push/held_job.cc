@@ -62,7 +62,7 @@ HeldJob::HeldJob(TakenJob taken, std::shared_ptr<const PushRoute> route)
       former_(FormerRecipients(taken.statuses, *route_->settings)),
       statuses_(AlignStatuses(taken.statuses, *route_->settings, job_)),
       errands_(route_->lines.size(), Errand::kNone) {
-  ApplyPushReceipt(route_->queue, payload_.bytes, &statuses_);
+  ApplyPushReceipt(route_->queue, *route_->settings, payload_.bytes, &statuses_);
   ApplyPushFilters(*route_->settings, payload_.bytes, &statuses_);
 }
 
@@ -277,9 +277,7 @@ void HeldJob::EndRequest(size_t place, PushAnswer answer, LogDuration rest, cons
   result_kind_ = WantsResult(job_, at) ? ResultKindOfAnswer(answer) : ResultKind::kNone;
   result_.clear();
   if (result_kind_ == ResultKind::kLost) {
-    result_ = answer.text.size() < kResultBytesMax
-                  ? "the receiver's answer did not end"
-                  : "the receiver's answer was too long to be kept";
+    result_ = "the receiver's answer was too long to be kept";
   } else if (result_kind_ != ResultKind::kNone) {
     result_ = std::move(answer.text);
   }
@@ -295,7 +293,8 @@ SubscriberPlaces HeldJob::AddCopies(const PushMoment& at, PushEntry* entry) {
   for (size_t place = 0; place < errands_.size() && bytes < kEntryCopyBytesMax; ++place) {
     if (errands_[place] != Errand::kCopying) continue;
     const std::string& target = route_->settings->subscribers[place].queue;
-    absl::StatusOr<std::string> copy = EncodePushCopy(source, target);
+    absl::StatusOr<std::string> copy =
+        EncodePushCopy(source, target, route_->lines[place]->copy_delay.delay);
     if (!copy.ok() && MaySkipPushCopy(source, *route_->settings, target)) {
       SetErrand(place, Errand::kNone);
       NoteCopy(CaseAt(at), &statuses_.subscribers[place]);

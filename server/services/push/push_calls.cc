@@ -54,8 +54,8 @@ absl::Status CompletePushReport(const QueueResult& queue, PushReport* report) {
 void ApplyPayloadToReport(Engine* engine, PushReport report,
                           absl::AnyInvocable<void(PushReport) &&> done) {
   const Job job = report.found.jobs.front().job;
-  const bool needs_payload = (job.note_bytes == 0 && report.statuses.size() > 1) ||
-                             std::ranges::any_of(report.settings.subscribers, HasFilter);
+  const bool needs_payload =
+      (job.note_bytes == 0 && report.statuses.size() > 1) || MaySkipSubscribers(report.settings);
   if (!report.found.status.ok() || IsFinished(job) || !needs_payload) {
     return std::move(done)(std::move(report));
   }
@@ -64,7 +64,8 @@ void ApplyPayloadToReport(Engine* engine, PushReport report,
     // A job that has ended meanwhile is reported as it was.
     if (!read.jobs.empty()) {
       PushStatuses statuses = {.subscribers = std::move(report.statuses)};
-      ApplyPushReceipt(read.jobs.front().queue, read.jobs.front().payload.bytes, &statuses);
+      ApplyPushReceipt(read.jobs.front().queue, report.settings, read.jobs.front().payload.bytes,
+                       &statuses);
       ApplyPushFilters(report.settings, read.jobs.front().payload.bytes, &statuses);
       report.statuses = std::move(statuses.subscribers);
     }

@@ -19,6 +19,7 @@
 #include "queue/model/retry_delay.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/push_receipts.h"
+#include "server/net/http_client/push_url.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/subscriber_label.h"
 
@@ -139,6 +140,26 @@ PushStep StepAfterAck(const PushCase& push, const PushStatuses& statuses) {
   return verdict == PushVerdict::kFailed && is_awaited ? PushStep::kRetry : PushStep::kNote;
 }
 
+// Its default name. Empty if a subscriber has that now.
+std::string FormerNameOfSubscriber(const PushSubscriber& subscriber, const PushSettings& settings) {
+  const std::string name = DefaultNameOfSubscriber(subscriber);
+  return std::ranges::count(settings.subscribers, name, &PushSubscriber::name) == 0 ? name : "";
+}
+
+// nullptr: the job does not know the subscriber. One that has only got a name keeps the jobs that
+// it has received under its default name.
+const SubscriberStatus* FindStoredStatus(const PushSubscriber& subscriber,
+                                         const PushStatuses& stored, const PushSettings& settings) {
+  const auto find = [&stored](const std::string& name) {
+    const auto found = std::ranges::find(stored.subscribers, name, &SubscriberStatus::name);
+    return found == stored.subscribers.end() ? nullptr : &*found;
+  };
+  const SubscriberStatus* const own = find(subscriber.name);
+  if (own != nullptr || stored.subscribers.empty()) return own;
+  const SubscriberStatus* const unnamed = find(FormerNameOfSubscriber(subscriber, settings));
+  return unnamed != nullptr && unnamed->state == SubscriberState::kDone ? unnamed : nullptr;
+}
+
 }  // namespace
 
 std::string PushExcerpt(std::string_view text, size_t bytes_max) {
@@ -158,17 +179,21 @@ std::string ReasonOfPushFailure(uint32_t status_code, std::string_view text) {
   return absl::StrCat("HTTP ", status_code, excerpt.empty() ? "" : ": ", excerpt);
 }
 
+std::string DefaultNameOfSubscriber(const PushSubscriber& subscriber) {
+  return subscriber.url.empty() ? subscriber.queue : DefaultNameOfUrl(subscriber.url);
+}
+
 PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& settings,
                            const Job& job) {
   PushStatuses aligned = {.kicks = job.kicks};
   aligned.subscribers.reserve(settings.subscribers.size());
   for (const PushSubscriber& subscriber : settings.subscribers) {
-    const auto found =
-        std::ranges::find(stored.subscribers, subscriber.name, &SubscriberStatus::name);
-    const bool is_new = found == stored.subscribers.end() ||
-                        (MutantIs(Mutant::kFanOutRepeated) && !subscriber.queue.empty());
+    const SubscriberStatus* const found = FindStoredStatus(subscriber, stored, settings);
+    const bool is_new =
+        found == nullptr || (MutantIs(Mutant::kFanOutRepeated) && !subscriber.queue.empty());
     SubscriberStatus& status = aligned.subscribers.emplace_back(
         is_new ? SubscriberStatus{.name = subscriber.name} : *found);
+    status.name = subscriber.name;
     if (status.state == SubscriberState::kSkipped && !HasFilter(subscriber)) {
       status.state = SubscriberState::kPending;
     }
@@ -181,13 +206,18 @@ PushStatuses AlignStatuses(const PushStatuses& stored, const PushSettings& setti
   return aligned;
 }
 
-void ApplyPushReceipt(std::string_view queue, std::string_view payload, PushStatuses* statuses) {
+void ApplyPushReceipt(std::string_view queue, const PushSettings& settings,
+                      std::string_view payload, PushStatuses* statuses) {
   if (MutantIs(Mutant::kLetterForgetsRecipients)) return;
   if (!HasPushReceipts(payload)) return;
   const std::optional<PushReceipt> receipt = FindPushReceipt(*DecodePayload(payload), queue);
   if (!receipt.has_value()) return;
-  for (SubscriberStatus& status : statuses->subscribers) {
-    if (status.state == SubscriberState::kDone || !IsRecipient(*receipt, status.name)) continue;
+  for (size_t place = 0; place < settings.subscribers.size(); ++place) {
+    SubscriberStatus& status = statuses->subscribers[place];
+    const std::string former = FormerNameOfSubscriber(settings.subscribers[place], settings);
+    const bool has_job =
+        IsRecipient(*receipt, status.name) || (!former.empty() && IsRecipient(*receipt, former));
+    if (status.state == SubscriberState::kDone || !has_job) continue;
     status.state = SubscriberState::kDone;
     status.message = "delivered before the job was sent back";
   }
@@ -265,7 +295,6 @@ std::optional<PushFailure> NotePushAnswer(const PushCase& push, const PushAnswer
     return DescribePushFailure(type, answer.text, status);
   }
   status->state = SubscriberState::kDone;
-  if (answer.was_reset) status->message = "the response had no length, and did not end cleanly";
   const PushSettings& settings = push.settings;
   if (answer.status_code == 202 && settings.ack_later && !MutantIs(Mutant::kAcceptedCountsAsDone)) {
     status->state = SubscriberState::kAccepted;

@@ -10,7 +10,7 @@ from tests.api.basic.basic_node import SERVICE, BasicNode, message_type
 from tests.api.http.http_node import HOLDFAST
 from tests.harness import overlap
 from tests.harness.process import run, temporary_folder
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.wait import PATIENCE_S
 
 MIB = 1 << 20
 OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
@@ -198,12 +198,6 @@ class Calls(unittest.TestCase):
         node.assert_gets_nothing(worker, ids[1])
         node.basic("Delete", lease=first.lease)
         self.assertEqual(worker.take().id, ids[1])
-
-    def test_a_worker_on_a_topic_is_logged(self) -> None:
-        node = self.node
-        node.text("push subscribe q queue:copies")
-        node.worker()
-        wait_until(lambda: "worker_on_topic" in node.log_tail())
 
     def test_the_binary_has_the_file_and_its_comments(self) -> None:
         node = self.node

@@ -12,7 +12,7 @@ from tests.harness.ports import ANY_PORT, HOST
 
 IRON = "/3/projects/my.shop/queues/"
 # These describe one cluster's copy of a queue or a schedule.
-STATE = {"create_time", "update_time", "revision", "version", "next_time"}
+STATE = {"create_time", "update_time", "revision", "version", "next_time", "holdfast:applied"}
 
 
 def post(node: Node, path: str, body: Any = None, method: str = "POST") -> Any:
@@ -128,7 +128,7 @@ class ExportTest(ApplyCase):
         of_cluster = ["the placement settings and pins", "the tokens, with their limits"]
         self.assertEqual(self.omissions(), [
             "the signing secrets of hooks",
-            "header values, or credentials and queries of URLs, of hooks",
+            "header values, or secret parts of URLs, of hooks",
             "the pauses of own",
             "the pauses of the schedules plain:s",
             "the cluster's default retry policy, which applies to fan, hooks, plain",

@@ -80,7 +80,7 @@ class WorkflowsTest(unittest.TestCase):
         self.cli("enqueue", "q", "--lines", "-", "--batch", "b 1", "--strict", stdin="1\n")
         self.cli("enqueue", "q", "2", "--batch", "b 1", "--strict", "--close")
         self.assertIn("strict: on\n", self.cli("batch", "show", "q", "b 1").stdout)
-        self.assertNotIn("strict", self.ask("batch", "show", "q", "plain"))
+        self.assertTrue(self.ask("batch", "show", "q", "plain")["strict"])
         self.cli("bury", self.take("q")["lease"], self.take("q")["lease"])
         buried = ("q", "--state", "buried", "--batch", "b 1")
         self.assertEqual([job["body"] for job in self.ask("jobs", "list", *buried, "--bodies")],
@@ -132,6 +132,11 @@ class WorkflowsTest(unittest.TestCase):
 
     def test_batch_stays_open_unless_all_its_jobs_were_accepted(self) -> None:
         self.cli("queue", "set", "q", "--max-jobs", 1)
+        done = self.cli("enqueue", "q", "x", "--count", 2, "--batch", "b", "--close", codes=[1])
+        self.assertIn("can never fit; nothing was done", done.stderr)
+        self.assertEqual(self.ask("batch", "list", "q"), [])
+        # The first call of 1,000 copies fits, and the second does not.
+        self.cli("queue", "set", "q", "--max-jobs", 1000)
         for words, stdin in ((["x", "--count", 1001], ""), (["--lines", "-"], "a\nb\n"),
                              (["--lines", "-", "--with-options"], "not JSON")):
             done = self.cli("enqueue", "q", *words, "--batch", "b", "--close", stdin=stdin,
@@ -146,8 +151,9 @@ class WorkflowsTest(unittest.TestCase):
         self.assertIn("BATCH_NOT_FOUND", self.cli("batch", "close", "q", "typo", codes=[1]).stderr)
         self.assertEqual(self.ask("batch", "close", "q", "b")["state"], "closed")
         self.assertTrue(self.ask("batch", "cancel", "q", "b")["cancel_requested"])
-        self.assertEqual(self.ask("batch", "show", "q", "b", "--wait", codes=[1])["cancelled"], 1)
-        self.assertEqual(self.take("end")["ended_batch"]["cancelled"], 1)
+        ended = self.ask("batch", "show", "q", "b", "--wait", codes=[1])
+        self.assertEqual(ended["cancelled"], 1000)
+        self.assertEqual(self.take("end")["ended_batch"]["cancelled"], 1000)
 
     def test_failed_command_adds_no_follow_up_and_its_job_becomes_a_letter(self) -> None:
         self.cli("queue", "set", "q", "--max-attempts", 1, "--dead-letter-queue", "dead")
@@ -168,7 +174,7 @@ class WorkflowsTest(unittest.TestCase):
 
     def test_job_whose_follow_ups_are_refused_waits_like_any_failed_job(self) -> None:
         script = """echo '{"queue": "no name", "body": ""}' > "$HOLDFAST_FOLLOW_UPS" """
-        self.cli("queue", "set", "q", "--backoff-min", "0s", "--backoff-max", "0s")
+        self.cli("queue", "defaults", "--backoff-min", "0s", "--backoff-max", "0s")
         self.cli("enqueue", "q", "x")
         for _ in range(9):
             self.cli("release", self.take("q")["lease"], "--fail")

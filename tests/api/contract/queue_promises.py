@@ -64,7 +64,8 @@ class Options(Contract):
         self.assert_bounds("max_jobs", [MAX, 3], [MAX + 1])
         self.bury(1)
         self.enqueue(delay=span(LONG_S))
-        results = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()] * 2).results
+        response = self.call("Enqueue", queue=self.queue, jobs=[{}] * 2, per_job_results=True)
+        results = response.results
         self.assert_done(results[:1], 1)
         self.assert_item(results[1], "RESOURCE_EXHAUSTED", "QUEUE_FULL_JOBS")
         self.call("DeleteJobs", job_ids=[results[0].job_id])
@@ -77,8 +78,8 @@ class Options(Contract):
         size = self.peek(self.enqueue(bytes(1000))[0]).payload_bytes
         self.assert_bounds("max_bytes", [MAX, 2 * size], [MAX + 1])
         self.enqueue(bytes(1000))
-        result = self.call("Enqueue", queue=self.queue, jobs=[v1.JobSpec()]).results[0]
-        self.assert_item(result, "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
+        self.assert_refused(self.refusal("Enqueue", queue=self.queue, jobs=[{}]),
+                            "RESOURCE_EXHAUSTED", "QUEUE_FULL_BYTES")
 
     @promise(
         "Queue.max_reserved",
@@ -150,7 +151,7 @@ class Retries(Contract):
         "What happens when a job fails: a Release with RELEASE_MODE_FAIL, or an expired lease.",
     )
     def test_a_job_is_buried_after_its_last_attempt(self) -> None:
-        self.set_queue(retry_policy=v1.RetryPolicy(max_attempts=2))
+        self.set_queue(retry_policy=v1.RetryPolicy(max_attempts=2, backoff_min=span(0)))
         job_id = self.enqueue()[0]
         self.assertEqual(self.fail_next().state, v1.JOB_STATE_READY)
         self.reserve(lease=span(0.001))
@@ -178,9 +179,9 @@ class Retries(Contract):
         "Queue.retry_policy", "A policy that is set counts even if it has no limit and no wait."
     )
     @promise("Queue.retry_policy_is_default", "so that an answer can be sent back")
-    def test_an_empty_policy_is_a_policy(self) -> None:
+    def test_a_policy_without_a_limit_and_a_wait_counts(self) -> None:
         self.enqueue()
-        self.assertFalse(self.set_queue(retry_policy=v1.RetryPolicy()).retry_policy_is_default)
+        self.assertFalse(self.set_queue(retry_policy={"backoff_min": {}}).retry_policy_is_default)
         for _ in range(30):
             self.assertEqual(self.fail_next().state, v1.JOB_STATE_READY)
         mask = {"paths": ["retry_policy"]}

@@ -215,29 +215,25 @@ class Backlog(unittest.TestCase):
         node.await_metric('holdfast_push_unmatched_jobs_total{queue="t"}', 37)
         self.assertIn("unmatched: 37 jobs", node.cli("push", "show", "t").stdout)
         await_problem(node, "queue_unmatched", "has dropped 37 jobs")
-        self.assertEqual(problems(node, "worker_on_topic"), [])
 
     def test_unfinished_response_is_counted_and_logged(self) -> None:
         def respond(connection: socket.socket) -> None:
             connection.sendall(b"HTTP/1.0 200 OK\r\n\r\nhalf")
-            await_close(connection)
+            if not has_stalled.is_set():
+                has_stalled.set()
+                await_close(connection)
 
+        has_stalled = threading.Event()
         node = Node(self, log_format="json").wait_ready()
         with RawReceiver(respond) as receiver:
             node.subscribe("t", receiver.url + "secret", attempts=9, timeout="1s")
             node.enqueue("t")
             await_problem(node, "subscriber_unfinished", "did not finish 1 of")
+            node.wait_empty("t")
+            self.assertEqual(len(receiver.requests), 2)
         self.assertIn("unfinished responses: 1,", node.cli("push", "show", "t").stdout)
         events = node.wait_until(lambda: node.events("subscriber_unfinished"))
         self.assertNotIn("secret", str(events))
-
-    def test_worker_that_finishes_a_topics_job_is_a_problem(self) -> None:
-        node = Node(self).wait_ready()
-        node.subscribe("t", self.slow, concurrency=1)
-        publish(node, 2)
-        (job,) = node.call("Reserve", queues=["t"], wait="60s")["jobs"]
-        node.call("Delete", leases=[job["lease"]])
-        await_problem(node, "worker_on_topic", "taken jobs from queue 't'")
 
 
 if __name__ == "__main__":

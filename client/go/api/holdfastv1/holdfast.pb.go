@@ -21,7 +21,9 @@
 // DEADLINE_EXCEEDED, INTERNAL and RESOURCE_EXHAUSTED can come from there, too. Treat each of them
 // as OUTCOME_UNKNOWN.
 //
-// A call for many jobs succeeds as a call, and each job's result has its own error in this form.
+// An enqueue adds all its jobs or fails, unless it asks for results per job. Any other call for
+// many jobs succeeds as a call, and each job's result has its own error in this form. Over HTTP, a
+// call whose jobs all fail gets the status of the first.
 //
 // REQUEST IDS
 //
@@ -36,12 +38,19 @@
 //      jobs, is an answer.
 //
 // The cluster remembers the answer for 5 minutes after it has executed the call, and gives it to
-// every repeat, with `replayed` set. Refusals are remembered as well: an error that is repeated
-// from memory has "replayed": "true" in ErrorInfo.metadata. An id belongs to the method and to the
-// queue or queues that the request names. If a client uses it again for other content, it gets the
-// answer to the first content, or INVALID_ARGUMENT for the field request_id if that answer has
-// another number of items. Outside a slot or a series, an enqueue of other jobs (from feature level
-// 9) and a settlement of other jobs also get the warning request_id_reused.
+// every repeat, with `replayed` set. An error that is repeated from memory has "replayed": "true"
+// in ErrorInfo.metadata. From feature level 10, the refusal of a whole enqueue is not remembered,
+// so a repeat can succeed. An id belongs to the method and to the queue or queues that the request
+// names.
+//
+// Outside a slot or a series, an id that returns with other jobs fails with INVALID_ARGUMENT for
+// the field request_id. For an enqueue, that needs feature level 10, and compares the jobs' bodies,
+// attributes, keys and groups, but not their trace context. For a settlement, KickJobs and
+// DeleteJobs, it is the error of each other job. Otherwise the client gets the first answer, or
+// that error if the answer has another number of items.
+//
+// From feature level 10, the HTTP header Idempotency-Key sets the request_id. For Enqueue, it is
+// remembered for the queue's dedup_window if that is longer than 5 minutes.
 //
 // Each shard remembers the ids of its own queues and jobs. A call for jobs of several shards is
 // executed in parts. When it is repeated, the shards that remember the id answer as before, and the
@@ -53,14 +62,18 @@
 // least 30 seconds, and at least twice the time for which you repeat a call: a call may be executed
 // after you have given up. Or release your ids; see EnqueueRequest.request_id_in_slot.
 //
-// WARNINGS
+// WARNINGS AND GUARDS
 //
 // Some responses have `warnings`, at most 16. A response with `replayed` may lack them. The request
 // header "holdfast-reject-warnings" lists codes, separated by commas. A call that would get one of
 // them fails with WARNING_REJECTED instead, and changes nothing. Unknown codes are ignored.
 //
-// On an EnqueueStream, the header applies to each message. On a Work stream, it applies only to the
-// subscription, so leave it out when you reconnect. The server never rejects a settlement.
+// From feature level 10, some codes are guards. A guard fails the call, or one job's result, with
+// WARNING_REJECTED and its code in ErrorInfo.metadata["warning"], unless the request header
+// "holdfast-accept" lists that code.
+//
+// On an EnqueueStream, both headers apply to each message. The server never rejects a Work stream
+// or a settlement.
 //
 // CONNECTIONS
 //
@@ -96,7 +109,7 @@ const (
 type KickFrom int32
 
 const (
-	// The default, BURIED_ELSE_DELAYED.
+	// The default, BURIED.
 	KickFrom_KICK_FROM_UNSPECIFIED KickFrom = 0
 	// Only buried ones if there are any, otherwise delayed ones.
 	KickFrom_KICK_FROM_BURIED_ELSE_DELAYED KickFrom = 1
@@ -544,8 +557,11 @@ type KickResponse struct {
 	// The workflows that it skipped because they sleep or wait for a timer. It stops at the 10000th,
 	// so later jobs then remain delayed too.
 	SkippedSleeping uint32 `protobuf:"varint,4,opt,name=skipped_sleeping,json=skippedSleeping,proto3" json:"skipped_sleeping,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The buried jobs that stay, because a waiting or running job has their dedup key (the guard
+	// kick_doubles_job). It stops at the 1000th, so later jobs then remain buried too.
+	SkippedDoubles uint32 `protobuf:"varint,5,opt,name=skipped_doubles,json=skippedDoubles,proto3" json:"skipped_doubles,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *KickResponse) Reset() {
@@ -602,6 +618,13 @@ func (x *KickResponse) GetWarnings() []*CallWarning {
 func (x *KickResponse) GetSkippedSleeping() uint32 {
 	if x != nil {
 		return x.SkippedSleeping
+	}
+	return 0
+}
+
+func (x *KickResponse) GetSkippedDoubles() uint32 {
+	if x != nil {
+		return x.SkippedDoubles
 	}
 	return 0
 }
@@ -1697,7 +1720,10 @@ func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
 type ResumeQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name. Required.
-	Queue         string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// True: ends only the holds of the queue and its groups, and leaves a pause. Default: false.
+	// Requires feature level 10.
+	OnlyHolds     bool `protobuf:"varint,2,opt,name=only_holds,json=onlyHolds,proto3" json:"only_holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1737,6 +1763,13 @@ func (x *ResumeQueueRequest) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *ResumeQueueRequest) GetOnlyHolds() bool {
+	if x != nil {
+		return x.OnlyHolds
+	}
+	return false
 }
 
 // From ResumeQueue.
@@ -1856,7 +1889,8 @@ type UpdateQueueRequest struct {
 	ExpectedRevision uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// True: the queue's ttl after this call also applies to the jobs that it already has, counted
 	// from their enqueue, unless they have their own. A shorter ttl can expire them at once. Default:
-	// false. Requires feature level 7, and nodes of 0.4.0.
+	// false, so only a longer ttl applies to them, from feature level 10. True requires feature
+	// level 7, and nodes of 0.4.0.
 	RetroactiveTtl bool `protobuf:"varint,4,opt,name=retroactive_ttl,json=retroactiveTtl,proto3" json:"retroactive_ttl,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1970,7 +2004,7 @@ func (x *GetQueueDefaultsRequest) GetStale() bool {
 // For UpdateQueueDefaults.
 type UpdateQueueDefaultsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new policy, as a whole. One that is empty retries at once without limit. Unset: unchanged.
+	// The new policy, as a whole, except that an unset backoff stays. Unset: unchanged.
 	RetryPolicy   *RetryPolicy `protobuf:"bytes,1,opt,name=retry_policy,json=retryPolicy,proto3" json:"retry_policy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2649,13 +2683,14 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12)\n" +
-	"\x10include_sleeping\x18\x06 \x01(\bR\x0fincludeSleeping\"\xac\x01\n" +
+	"\x10include_sleeping\x18\x06 \x01(\bR\x0fincludeSleeping\"\xd5\x01\n" +
 	"\fKickResponse\x12\x1f\n" +
 	"\vkicked_jobs\x18\x01 \x01(\x04R\n" +
 	"kickedJobs\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x124\n" +
 	"\bwarnings\x18\x03 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\x12)\n" +
-	"\x10skipped_sleeping\x18\x04 \x01(\rR\x0fskippedSleeping\"\xaa\x01\n" +
+	"\x10skipped_sleeping\x18\x04 \x01(\rR\x0fskippedSleeping\x12'\n" +
+	"\x0fskipped_doubles\x18\x05 \x01(\rR\x0eskippedDoubles\"\xaa\x01\n" +
 	"\x0fKickJobsRequest\x12\x17\n" +
 	"\ajob_ids\x18\x01 \x03(\x04R\x06jobIds\x12\x1d\n" +
 	"\n" +
@@ -2735,9 +2770,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12#\n" +
 	"\rallow_missing\x18\x03 \x01(\bR\fallowMissing\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x14\n" +
-	"\x12PauseQueueResponse\"*\n" +
+	"\x12PauseQueueResponse\"I\n" +
 	"\x12ResumeQueueRequest\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\"K\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1d\n" +
+	"\n" +
+	"only_holds\x18\x02 \x01(\bR\tonlyHolds\"K\n" +
 	"\x13ResumeQueueResponse\x124\n" +
 	"\bwarnings\x18\x01 \x03(\v2\x18.holdfast.v1.CallWarningR\bwarnings\";\n" +
 	"\x0fGetQueueRequest\x12\x12\n" +

@@ -78,17 +78,21 @@ func (ExpiryAction) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_queue_proto_rawDescGZIP(), []int{0}
 }
 
-// When a reserved job ends after DeleteJobs or CancelBatch. A purge always ends it at once.
+// When a reserved job ends after DeleteJobs, CancelBatch or PurgeQueue.
 type CancelMode int32
 
 const (
-	// In UpdateQueue: the default, NOW. Never in answers.
+	// The default, AUTO.
 	CancelMode_CANCEL_MODE_UNSPECIFIED CancelMode = 0
-	// At once, although its handler may still be running.
+	// At once, although its handler may still be running. Below feature level 10, this sets AUTO.
 	CancelMode_CANCEL_MODE_NOW CancelMode = 1
 	// When its lease ends. Until then it counts towards its group, its batch and max_reserved. Any
 	// settlement but a touch ends it as cancelled, adds no follow-ups, and fails with JOB_NOT_FOUND.
 	CancelMode_CANCEL_MODE_WAIT CancelMode = 2
+	// As WAIT if the queue has a max_reserved, or if the job has a group and the queue is ordered or
+	// has a group_max_reserved. Otherwise, and below feature level 10, as NOW. Responses have
+	// UNSPECIFIED instead.
+	CancelMode_CANCEL_MODE_AUTO CancelMode = 3
 )
 
 // Enum value maps for CancelMode.
@@ -97,11 +101,13 @@ var (
 		0: "CANCEL_MODE_UNSPECIFIED",
 		1: "CANCEL_MODE_NOW",
 		2: "CANCEL_MODE_WAIT",
+		3: "CANCEL_MODE_AUTO",
 	}
 	CancelMode_value = map[string]int32{
 		"CANCEL_MODE_UNSPECIFIED": 0,
 		"CANCEL_MODE_NOW":         1,
 		"CANCEL_MODE_WAIT":        2,
+		"CANCEL_MODE_AUTO":        3,
 	}
 )
 
@@ -330,8 +336,10 @@ type RetryPolicy struct {
 	// Failures and losses (Job.losses) together, after which a job is buried. 0..4294967295. Default
 	// 0: no limit.
 	MaxAttempts uint32 `protobuf:"varint,1,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// The wait after the first failure. 0..1 day. Default unset or 0: ready again at once. Each
-	// wait is up to a quarter longer, so that jobs that fail together do not come back together.
+	// The wait after the first failure. 0..1 day. 0: ready again at once. Unset: as in the policy
+	// that applies now, which then also fills in an unset backoff_max and multiplier_percent.
+	// Responses always have it. Each wait is up to a quarter longer, so that jobs that fail together
+	// do not come back together.
 	BackoffMin *durationpb.Duration `protobuf:"bytes,2,opt,name=backoff_min,json=backoffMin,proto3" json:"backoff_min,omitempty"`
 	// The longest wait. 0..1 day, not below backoff_min unless 0. Default unset or 0: one day.
 	BackoffMax *durationpb.Duration `protobuf:"bytes,3,opt,name=backoff_max,json=backoffMax,proto3" json:"backoff_max,omitempty"`
@@ -470,7 +478,8 @@ type Queue struct {
 	// group runs one job at a time. No group option applies to jobs without a group. 0..2^63-1.
 	// Default 0: no limit. Requires feature level 6. Option; mask path "group_max_reserved".
 	GroupMaxReserved uint64 `protobuf:"varint,21,opt,name=group_max_reserved,json=groupMaxReserved,proto3" json:"group_max_reserved,omitempty"`
-	// What a failed job does to its group. Default: NEXT. Requires feature level 6. Option; mask path
+	// What a failed job does to its group. Default: NEXT, but WAIT in an update that turns group_runs
+	// on or resets this option while it is on. Requires feature level 6. Option; mask path
 	// "group_failure".
 	GroupFailure GroupFailure `protobuf:"varint,22,opt,name=group_failure,json=groupFailure,proto3,enum=holdfast.v1.GroupFailure" json:"group_failure,omitempty"`
 	// Limits the hand-outs of each group, including retries. Default unset: no limit. Requires
@@ -519,7 +528,7 @@ type Queue struct {
 	// When the options last changed, from feature level 6 on. Otherwise create_time. Set by the
 	// server.
 	UpdateTime *timestamppb.Timestamp `protobuf:"bytes,34,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
-	// When the cancel of a reserved job takes effect. Default: NOW. Requires feature level 7.
+	// When the cancel of a reserved job takes effect. Default: AUTO. Requires feature level 7.
 	// Option; mask path "cancel_mode".
 	CancelMode CancelMode `protobuf:"varint,35,opt,name=cancel_mode,json=cancelMode,proto3,enum=holdfast.v1.CancelMode" json:"cancel_mode,omitempty"`
 	// The shard that holds the queue, from 0. It follows from the name and the number of shards, so
@@ -2038,12 +2047,13 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\fExpiryAction\x12\x1d\n" +
 	"\x19EXPIRY_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EXPIRY_ACTION_BURY\x10\x01\x12\x18\n" +
-	"\x14EXPIRY_ACTION_DELETE\x10\x02*T\n" +
+	"\x14EXPIRY_ACTION_DELETE\x10\x02*j\n" +
 	"\n" +
 	"CancelMode\x12\x1b\n" +
 	"\x17CANCEL_MODE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCANCEL_MODE_NOW\x10\x01\x12\x14\n" +
-	"\x10CANCEL_MODE_WAIT\x10\x02*u\n" +
+	"\x10CANCEL_MODE_WAIT\x10\x02\x12\x14\n" +
+	"\x10CANCEL_MODE_AUTO\x10\x03*u\n" +
 	"\fGroupFailure\x12\x1d\n" +
 	"\x19GROUP_FAILURE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12GROUP_FAILURE_NEXT\x10\x01\x12\x16\n" +

@@ -40,6 +40,8 @@ final class Attempt {
   volatile Job<?> job;
   /** Whether {@link Runs} keeps the job in order with the others of its group. */
   volatile boolean ordered;
+  /** Whether its handler ended before the job was cancelled. */
+  volatile boolean ranUncancelled;
   /** Whether it must not share a call, whatever the retry policy is. */
   boolean alone;
   /** Whether the server has reported that the job no longer exists. */
@@ -97,6 +99,14 @@ final class Attempt {
     }
   }
 
+  /**
+   * Returns whether the outcome is worth sending after the lease has ended. The server accepts
+   * finished work until it hands the job out again.
+   */
+  boolean countsLate(Outcome own, boolean isShared) {
+    return own.ending() == Ending.DONE && ranUncancelled && !isShared && !ordered && !isDeleted();
+  }
+
   boolean isDeleted() {
     return gone || job.cancelRequested;
   }
@@ -115,6 +125,7 @@ final class Attempt {
   /** Starts over with a new object, because an abandoned handler may still use the old one. */
   void repeatAlone() {
     Job<?> fresh = binding.newJob(job.info());
+    fresh.settler = job.settler;
     fresh.onReport = job.onReport;
     fresh.logTail.set(job.logTail.get());
     job = fresh;
