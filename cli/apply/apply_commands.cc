@@ -248,7 +248,7 @@ void AddApplyCommands(CLI::App* app, CliContext* context) {
       ->required();
   command->add_flag("--dry-run", arguments->dry_run, "Show the changes without making them");
   command->add_flag("--retroactive-ttl", arguments->retroactive_ttl,
-                    "Apply a changed ttl to the waiting jobs too, counted from their enqueue");
+                    "Apply a shorter ttl to the waiting jobs too, counted from their enqueue");
   CLI::Option* const prune =
       command->add_flag("--prune", arguments->pruning.prune,
                         "Delete the undeclared schedules, push settings "

@@ -400,8 +400,8 @@ groups:
         annotations:
           summary: "Jobs of queue {{ $labels.queue }} reach their ttl before a worker takes them."
           description: >-
-            Add workers, or raise the ttl with `holdfast queue set --ttl`. Add `--retroactive-ttl` to also
-            save the jobs that wait. If a queue drops stale jobs by design,
+            Add workers, or raise the ttl with `holdfast queue set --ttl`, which also
+            saves the jobs that wait. If a queue drops stale jobs by design,
             exclude it from this rule.
 
       - alert: HoldfastMessagesUnread

@@ -134,7 +134,7 @@ inline constexpr std::tuple kOptionTable = {
         .help = "Time to live of jobs that are enqueued without one; 0: no limit",
         .label = "Time to live",
         .unset = "jobs live until they are deleted",
-        .applies_to = "new jobs",
+        .applies_to = "new jobs; a longer one also to waiting jobs",
     },
     QueueOption<&QueueOptions::on_expiry>{
         .name = "expiry_action",

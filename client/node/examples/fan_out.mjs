@@ -1,7 +1,7 @@
 import { Client, Worker } from 'holdfast';
 
 const hf = new Client('127.0.0.1:7400');
-const batch = hf.batch('rows', { onEnd: { queue: 'summaries' }, strict: true });
+const batch = hf.batch('rows', { onEnd: { queue: 'summaries' } });
 await batch.addMany(Array.from({ length: 500 }, (_, row) => ({ row })));
 await batch.close();
 

@@ -10,7 +10,7 @@ worker.job("covers")(lambda job: print("cover of", job.ended_batch.done, "photos
 @worker.job("albums")
 def split(job):
     name = f"album-{job.id}"  # the same in every attempt
-    batch = hf.batch("photos", name, on_success=FollowUp("covers"), strict=True, keep="14d")
+    batch = hf.batch("photos", name, on_success=FollowUp("covers"), keep="14d")
     if not batch.open():
         return  # An earlier attempt has added all jobs.
     photos = [Item(n, dedup_key=f"{name}-{n}") for n in range(job.data["photos"])]
