@@ -9,9 +9,9 @@
 //                             (KeyNote). A job with DedupScope::kWindow is exempt
 //
 // No guard applies to a follow-up, an arrival, a tick or a job of a series. Unless it is a child,
-// it begins buried and without its key instead: for kDelayBeyondTtl unless it is a retry, and else
-// for kDuplicateOfCancelledJob unless it is a tick. For the latter, a release also buries a pending
-// job.
+// it begins buried and without its key instead: for kDelayBeyondTtl unless it is a retry or a job
+// of a series with a ttl of 1 ms, and else for kDuplicateOfCancelledJob unless it is a tick. For
+// the latter, a release also buries a pending job.
 //
 // A *whole* enqueue adds all its jobs or none. If one would be refused, the outcome has no items,
 // no queue or batch is created, and no request id remembers it. Its code is the first that applies:

@@ -405,7 +405,9 @@ ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachinePart
                              const EnqueueTerms& terms) {
   if (terms.kin.empty() && machine->globals.level() >= kLevelOfGuards) {
     const bool is_retry = terms.arrival != nullptr && terms.arrival->is_retry;
-    if (ExpiresBeforeDue(spec, queue->record) && !is_retry) {
+    // A relay sends a row that has expired in its table with the shortest ttl, and with a delay.
+    const bool has_expired = machine->in_series && spec.ttl == LogDuration::Millis(1);
+    if (ExpiresBeforeDue(spec, queue->record) && !is_retry && !has_expired) {
       return EnqueueBuried(queue, spec, kWhyExpiresBeforeDue, machine, terms);
     }
     if (!terms.is_tick && !spec.dedup_key.empty() && IsValidSpec(spec) &&

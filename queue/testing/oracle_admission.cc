@@ -125,7 +125,8 @@ ItemOutcome Oracle::EnqueueUnguarded(const JobSpec& spec, QueueRecord* queue, co
   if (level_ < FeatureLevel(10) || entry.kin.depth != 0 || !IsWellFormed(spec)) {
     return EnqueueOne(spec, queue, entry);
   }
-  if (is_retry || !WouldExpireFirst(spec, *queue)) {
+  const bool is_expired_row = in_series_ && spec.ttl.micros() == 1000;
+  if (is_retry || is_expired_row || !WouldExpireFirst(spec, *queue)) {
     const auto why =
         entry.is_tick ? std::nullopt : RepeatsCancelled(spec, *queue, IsStrict(entry.batch));
     return why.has_value() ? EnqueueBuried(spec, *why, queue, entry)

@@ -63,6 +63,14 @@ class Rows(Case):
                                delta=datetime.timedelta(minutes=10))
         wait_until(lambda: self.data(state="buried") == [3])
 
+    def test_expired_rows_leave_a_queue_that_deletes_expired_jobs(self):
+        self.hf.update_queue(self.queue, max_jobs=2, expiry_action="delete")
+        self.add(Item(1, ttl="1h"), Item(2, ttl="1h"), 3)
+        self.db.execute("UPDATE holdfast_outbox SET created_at = now() - interval '2h'")
+        self.relay()
+        self.drain()
+        self.assertEqual((self.data(), self.data(state="buried")), ([3], []))
+
     def test_dedup_keys_keep_their_meaning(self):
         self.add(Item(1, dedup_key="a"), Item(2, dedup_key="a"))
         self.add(3, 4, dedup_key="b", on_repeat="replace")
