@@ -48,7 +48,8 @@ inline constexpr FailureText kWhyExpiresBeforeDue = {
     .message = "the job would have expired before it was due, because its ttl includes its delay"};
 
 inline bool RepeatsCancelledJob(const JobSpec& spec, const KeyOwner& owner) {
-  return owner.was_cancelled && !owner.is_replaced && spec.dedup_scope != DedupScope::kWindow;
+  return owner.note.was_cancelled != 0 && !owner.is_replaced &&
+         spec.dedup_scope != DedupScope::kWindow;
 }
 inline constexpr FailureText kWhyRepeatsCancelledJob = {
     .type = "DuplicateOfCancelledJob",

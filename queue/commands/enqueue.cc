@@ -128,6 +128,16 @@ bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineP
   return true;
 }
 
+// The key remembers the batch, so further duplicates add nothing to its counts.
+void CountUnfinishedOriginal(QueueState* queue, std::string_view key, KeyNote note,
+                             BatchNode* batch, MachineParts* machine) {
+  BatchCounts& counts = machine->tables.batches.Change(batch).counts;
+  ++counts.total;
+  ++counts.failed;
+  note.SetUnfinished(batch->id);
+  machine->dedups.SetNote(queue, key, note);
+}
+
 // The outcome for a job whose dedup key is taken, and which replaces nothing.
 ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
                           BatchNode* batch, MachineParts* machine) {
@@ -136,6 +146,9 @@ ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner
     ItemOutcome item;
     item.code = OutcomeCode::kInOtherBatch;
     return item;
+  }
+  if (IsStrict(batch) && owner.note.FailsBatch(batch->id)) {
+    CountUnfinishedOriginal(queue, spec.dedup_key, owner.note, batch, machine);
   }
   return RepeatOf(queue, spec, owner, machine);
 }

@@ -118,8 +118,7 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
     }
     return {.yields = earlier};
   }
-  const bool was_cancelled = entry.note.was_cancelled != 0;
-  if (!RepeatReadsJob(spec, entry, joins)) return {.id = entry.job, .was_cancelled = was_cancelled};
+  if (!RepeatReadsJob(spec, entry, joins)) return {.id = entry.job, .note = entry.note};
   JobNode* const node = visit(entry.job);
   // Only a defect lets a unique key outlast its job.
   const bool may_outlast =
@@ -132,7 +131,7 @@ KeyOwner OwnerOfEntry(const QueueState& queue, const JobSpec& spec, Joins joins,
   return {.id = entry.job,
           .node = node,
           .is_replaced = spec.on_repeat == OnRepeat::kReplace && CanBeReplaced(node),
-          .was_cancelled = was_cancelled};
+          .note = entry.note};
 }
 
 KeyOwner ChooseKeyOwner(const QueueState& queue, const JobSpec& spec, Joins joins,

@@ -11,6 +11,7 @@
 #include "queue/machine_parts.h"
 #include "queue/model/command.h"
 #include "queue/model/job.h"
+#include "queue/model/records.h"
 #include "queue/paging/cold_rows.h"
 #include "queue/tables/queue_state.h"
 
@@ -28,7 +29,9 @@ struct KeyOwner {
   bool is_replaced = false;
   // The key is free, but this job still holds its entry.
   JobNode* yields = nullptr;
-  bool was_cancelled = false;  // see KeyNote
+  KeyNote note = {};  // of the key's entry, while its window stops duplicates
+
+  bool makes_duplicate() const { return id != JobId() && !is_replaced; }
 };
 
 // The rows that the functions below read at `now`. May take three rounds: the key's entry, its

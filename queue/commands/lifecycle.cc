@@ -400,7 +400,7 @@ void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
 
 void Lifecycle::TakeOut(QueueState* queue, JobNode* node, MemberEnd end) {
   Unlink(queue, node);
-  if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job);
+  if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job, end);
   AddBytes(queue, node->job, -static_cast<int64_t>(CountedBytesOf(node->job)));
   if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
   if (HasGroup(node->job)) groups_->Place(queue, node->job.group);
@@ -492,7 +492,7 @@ void Lifecycle::DeletePurged(JobNode* node) {
     AddBytes(queue, job, -static_cast<int64_t>(CountedBytesOf(job)));
     if (HoldsKey(job) && !MutantIs(Mutant::kKeyKeptAfterPurge)) {
       GiveUpNamingKey(queue, &node->job);
-      FreeKey(queue, &node->job);
+      FreeKey(queue, &node->job, MemberEnd::kCancelled);
       NoteIdle(queue);  // the key may have been all that kept the queue
     }
     if (places.expires != LogTime::Never()) {

@@ -97,10 +97,15 @@ class Lifecycle {
   void TakeOver(QueueState* queue, Job* job, const Arrival& arrival);
   // Replaces the job's note. REQUIRES: the job is unlinked.
   void SetNote(QueueState* queue, Job* job, std::optional<JobNote> note);
-  // The job gives up its key, if it holds one. REQUIRES: the job is unlinked.
-  void FreeKey(QueueState* queue, Job* job) {
+  // The job gives up its key, if it holds one. `end`: how it leaves its queue, if it does.
+  // REQUIRES: the job is unlinked, and still in its batch.
+  void FreeKey(QueueState* queue, Job* job, MemberEnd end = MemberEnd::kDone) {
     if (!HoldsKey(*job)) return;
-    dedups_->Release(queue, job->id, globals_->now());
+    KeyNote note;
+    if (end != MemberEnd::kDone && globals_->level() >= kLevelOfStrictBatches) {
+      note.SetUnfinished(BatchOf(*job));
+    }
+    dedups_->Release(queue, job->id, globals_->now(), note);
     job->key_scope = DedupScope::kWindow;
   }
 

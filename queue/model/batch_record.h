@@ -5,6 +5,8 @@
 // A *strict* batch succeeds exactly if all work that was added is done:
 //   - a buried job that is kicked or reserved before the end is pending again
 //   - a duplicate adopts the earlier job, unless that is a member of another running batch
+//   - a duplicate of a job that has left its queue unfinished counts as failed (KeyNote), unless
+//     this batch was the last to count that job
 //   - a job that another member replaces leaves the total
 //   - a cancel also deletes the buried jobs
 //

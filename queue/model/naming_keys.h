@@ -13,6 +13,8 @@
 //   - A job that is cancelled, purged or deleted by its ttl frees the key if it has never been
 //     handed out (Job::reserves is 0). Otherwise its window stays, with `was_cancelled`. So does
 //     that of a cancelled job whose lease continues. Every other end keeps the window as it is.
+//   - If the job leaves its queue in any way other than done, its window gets `left_unfinished`.
+//     A strict batch counts a duplicate of that job as failed (batch_record.h).
 //   - After the default window, a ready or delayed job without a ttl that has never been handed
 //     out still stops a job with the same ContentOf that is due at most kSameDueSlack earlier. Both
 //     jobs need OnRepeat::kKeep, and neither may be a tick or an edit, begin buried or have its own

@@ -190,17 +190,30 @@ inline bool HasLevel5Fields(const QueueRecord& queue) {
 // What the entry of a naming key knows about its job, from kLevelOfLiveKeys on (naming_keys.h). All
 // 0 for other entries, and then not stored.
 struct KeyNote {
-  static constexpr uint64_t ContentBitsOf(uint64_t content) { return content >> 2; }
+  static constexpr uint64_t ContentBitsOf(uint64_t content) { return content >> 3; }
 
-  uint64_t content : 62 = 0;         // ContentBitsOf its job, while that holds the entry
+  // ContentBitsOf its job, while that holds the entry. With `left_unfinished`, it is instead the id
+  // of the last batch that has counted the job, or 0.
+  uint64_t content : 61 = 0;
   uint64_t outlasts_window : 1 = 0;  // it stops equal jobs for as long as its job has not started
   uint64_t was_cancelled : 1 = 0;    // its job had started, and was then removed without finishing
+  uint64_t left_unfinished : 1 = 0;  // its job has left the queue, and was not done
+
+  void SetUnfinished(BatchId counted_by) {
+    content = counted_by.value();
+    left_unfinished = 1;
+  }
+  // True if a duplicate in this strict batch counts as a failed job.
+  bool FailsBatch(BatchId batch) const { return left_unfinished != 0 && content != batch.value(); }
 
   // As it is stored.
   uint64_t Pack() const {
-    return uint64_t{content} << 2 | uint64_t{outlasts_window} << 1 | uint64_t{was_cancelled};
+    return uint64_t{content} << 3 | uint64_t{left_unfinished} << 2 |
+           uint64_t{outlasts_window} << 1 | uint64_t{was_cancelled};
   }
-  static KeyNote Unpack(uint64_t bits) { return {bits >> 2, (bits >> 1) & 1, bits & 1}; }
+  static KeyNote Unpack(uint64_t bits) {
+    return {bits >> 3, (bits >> 1) & 1, bits & 1, (bits >> 2) & 1};
+  }
   bool operator==(const KeyNote&) const = default;
 };
 

@@ -41,23 +41,30 @@ void DedupKeys::RemovePurged(const SetRef& ref, SetKey place) {
   absent_.insert(std::move(key));
 }
 
-void DedupKeys::Release(QueueState* queue, JobId job, LogTime now) {
+void DedupKeys::Release(QueueState* queue, JobId job, LogTime now, KeyNote note) {
   const DedupTable::Item& item = queue->dedup->At(KeyPlaceOf(job));
   const LogTime window_end = item.second.window_end;
   if (window_end <= now || MutantIs(Mutant::kWindowEndsWithJob))
     return Remove(queue, KeyPlaceOf(job));
   const std::string key = item.first;
-  const KeyNote note = {.was_cancelled = item.second.note.was_cancelled};
+  note.was_cancelled = item.second.note.was_cancelled;
   Remove(queue, KeyPlaceOf(job));
   Add(queue, key, job, window_end, LogTime(), note);
 }
 
 void DedupKeys::NoteCancelled(QueueState* queue, JobId job) {
-  auto [key, entry] = queue->dedup->At(KeyPlaceOf(job));
+  const auto& [key, entry] = queue->dedup->At(KeyPlaceOf(job));
   if (entry.window_end == LogTime()) return;
-  entry.note.was_cancelled = 1;
-  Remove(queue, KeyPlaceOf(job));
-  Add(queue, key, job, entry.expires, entry.window_end, entry.note);
+  KeyNote note = entry.note;
+  note.was_cancelled = 1;
+  SetNote(queue, key, note);
+}
+
+void DedupKeys::SetNote(QueueState* queue, std::string_view key, KeyNote note) {
+  // A copy, because `key` may point into the entry.
+  const auto [name, entry] = *queue->dedup->Find(key);
+  Remove(queue, DedupTable::PlaceOf(entry));
+  Add(queue, name, entry.job, entry.expires, entry.window_end, note);
 }
 
 void DedupKeys::MarkChanged(const Key& key, const DedupTable::Entry* before) {

@@ -35,10 +35,13 @@ class DedupKeys {
   void Remove(QueueState* queue, SetKey place);
   // Same for a queue that was deleted; `ref` names its purged set.
   void RemovePurged(const SetRef& ref, SetKey place);
-  // Removes the entry that the job holds. What is left of its window stays.
-  void Release(QueueState* queue, JobId job, LogTime now);
+  // Removes the entry that the job holds. What is left of its window stays, with `note` and the
+  // entry's KeyNote::was_cancelled.
+  void Release(QueueState* queue, JobId job, LogTime now, KeyNote note);
   // Sets KeyNote::was_cancelled in the entry that the job holds, unless that is an alias.
   void NoteCancelled(QueueState* queue, JobId job);
+  // REQUIRES: the entry is in memory.
+  void SetNote(QueueState* queue, std::string_view key, KeyNote note);
 
   // A durable entry comes into memory, unless it has ended meanwhile.
   void Load(const DedupRecord& record);

@@ -426,6 +426,8 @@ class Oracle {
   bool WaitsWithSameWork(const Job& job, const JobSpec& spec, const QueueRecord& queue) const;
   // The job is removed, or soon will be, without having finished its work.
   void GiveUpKey(Job* job);
+  // The job leaves its queue now, and is not done. REQUIRES: it is still in its batch.
+  void NoteUnfinished(const Job& job);
   // `done` was named by its key, and has just finished.
   void PassKey(const Job& done, const JobSpec& next);
   // nullptr if a kick would not double the buried job.

@@ -120,6 +120,7 @@ void Oracle::CountTies() {
 
 void Oracle::NotePurgedMember(Job* job) {
   if (!IsInBatch(*job) && !HasRelatives(*job)) return;
+  NoteUnfinished(*job);
   PurgedMember& member = purged_members_.emplace_back(PurgedMember{.job = *job});
   job->part_of = {};
   job->tie = BatchTie::kPending;

@@ -100,6 +100,7 @@ Job Oracle::TakeOut(JobId id, Ending ending, JobNote note) {
   if (ending == Ending::kDone) end = MemberEnd::kDone;
   if (ending == Ending::kExpired || ending == Ending::kLetter || ending == Ending::kFailed)
     end = MemberEnd::kFailed;
+  if (ending != Ending::kDone) NoteUnfinished(*live);
   LeaveBatch(live, end);
   if (ending == Ending::kCancelled || ending == Ending::kPurged || ending == Ending::kExpired) {
     GiveUpKey(live);

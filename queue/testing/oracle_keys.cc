@@ -76,6 +76,14 @@ void Oracle::GiveUpKey(Job* job) {
   job->key_scope = DedupScope::kWindow;
 }
 
+void Oracle::NoteUnfinished(const Job& job) {
+  if (level_ < FeatureLevel(10) || !IsNamedByKey(job)) return;
+  for (auto& [place, entry] : dedups_) {
+    if (!IsHeldBy(entry, job.id) || entry.note.left_unfinished != 0) continue;
+    entry.note.SetUnfinished(BatchOf(job));
+  }
+}
+
 void Oracle::PassKey(const Job& done, const JobSpec& next) {
   const auto entry = dedups_.find({done.queue, std::string(next.dedup_key)});
   if (entry == dedups_.end() || entry->second.job != done.id) return;
@@ -176,7 +184,16 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, const QueueRecord
   ItemOutcome item;
   item.job = holder.id;
   item.deduplicated = true;
-  if (holder.job == nullptr) return item;
+  if (holder.job == nullptr) {
+    KeyNote& note = dedups_.at({queue.id, std::string(spec.dedup_key)}).note;
+    if (IsStrict(entry.batch) && note.left_unfinished != 0 && note.content != entry.batch.value()) {
+      Use("duplicate of an unfinished job fails its batch");
+      note.content = entry.batch.value();
+      ++FindBatch(entry.batch)->counts.total;
+      ++FindBatch(entry.batch)->counts.failed;
+    }
+    return item;
+  }
   item.state = holder.job->state;
   item.state_known = true;
   item = JoinBatch(entry.batch, item);

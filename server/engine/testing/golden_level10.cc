@@ -77,6 +77,8 @@ GoldenLines GoldenLevel10Rows(const Job& plain) {
                             {5, 1, 0}};
   const DedupRecord cancelled = {QueueId(1), "k",      JobId(35), LogTime::FromMicros(300),
                                  {},         {0, 0, 1}};
+  DedupRecord unfinished = cancelled;
+  unfinished.note = {.content = 2, .left_unfinished = 1};
   const std::string enqueue = GoldenGuardedEnqueue({.is_guarded = true});
   const uint64_t content = RequestContentOf(DecodeCommand(enqueue).value().command, kLevelOfGuards);
   Outcome guarded;
@@ -91,6 +93,7 @@ GoldenLines GoldenLevel10Rows(const Job& plain) {
       {"row.queue_cancel_mode_now", EncodeQueueRow(cancelling)},
       {"row.dedup_content", EncodeDedupRow(held)},
       {"row.dedup_cancelled", EncodeDedupRow(cancelled)},
+      {"row.dedup_unfinished", EncodeDedupRow(unfinished)},
       {"row.dedup_index_content", EncodeDedupIndexRow(held.key, held.window_end, held.note)},
       {"row.batch_strict_by_default",
        EncodeSmallRow(BatchRow{.is_strict = true, .is_strict_by_default = true})},
