@@ -57,16 +57,14 @@ std::optional<Outcome> AnsweredRequests::AnswerUnique(const RequestIdentity& req
     return Refusal(OutcomeCode::kRequestTableFull);
   }
   const bool weighs = level >= kLevelOfRequestWeights;
-  if (weighs ? unique_.weight() < settings.requests_max
-             : !unique_.Full(now, settings.requests_max)) {
-    return std::nullopt;
-  }
+  const uint64_t max = IsLasting(share) ? settings.requests_max / 2 : settings.requests_max;
+  if (weighs ? unique_.WeightOfPart(share) < max : !unique_.Full(now, max)) return std::nullopt;
   if (share != RequestShare()) {
     unique_.Collect(now, kCollectedWhenFull);
     const RequestMemory::Size own = unique_.SizeOf(share);
-    const RequestCounts held = weighs ? RequestCounts{unique_.weight(), own.weight}
+    const RequestCounts held = weighs ? RequestCounts{unique_.WeightOfPart(share), own.weight}
                                       : RequestCounts{unique_.size(), own.entries};
-    if (HasRoomForRequest(held, settings.requests_max)) return std::nullopt;
+    if (HasRoomForRequest(held, max)) return std::nullopt;
   }
   return Refusal(OutcomeCode::kRequestTableFull);
 }

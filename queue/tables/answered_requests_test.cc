@@ -45,7 +45,7 @@ TEST(AnsweredRequests, AMillionCallsLeaveOneRowForEachSlot) {
     answered.Keep(request, RequestShare(1), Outcome(), now);
   }
   EXPECT_EQ(answered.unique().size(), kSlots);
-  EXPECT_EQ(answered.unique().weight(), kSlots);
+  EXPECT_EQ(answered.unique().WeightOfPart(RequestShare()), kSlots);
   EXPECT_EQ(answered.unique().series(), 0u);
   const Outcome late =
       answered.Answer(InTestSlot(1, 1), RequestShare(1), now, settings).value_or(Outcome());

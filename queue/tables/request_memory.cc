@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/shrink.h"
 #include "queue/model/state_hash.h"
+#include "queue/tables/request_share.h"
 
 namespace holdfast {
 namespace {
@@ -98,7 +99,7 @@ std::unique_ptr<const RequestMemory::Entry> RequestMemory::MakeEntry(const Reque
   Size& share = share_sizes_[entry->row.share];
   ++share.entries;
   share.weight += entry->weight();
-  weight_ += entry->weight();
+  weights_[IsLasting(entry->row.share) ? 1 : 0] += entry->weight();
   if (entry->row.is_series()) ++series_;
   hash_ += entry->hash;
   return entry;
@@ -107,7 +108,7 @@ std::unique_ptr<const RequestMemory::Entry> RequestMemory::MakeEntry(const Reque
 void RequestMemory::Subtract(const Entry& entry) {
   if (entry.row.is_series()) --series_;
   hash_ -= entry.hash;
-  weight_ -= entry.weight();
+  weights_[IsLasting(entry.row.share) ? 1 : 0] -= entry.weight();
   const auto share = share_sizes_.find(entry.row.share);
   share->second.weight -= entry.weight();
   if (--share->second.entries == 0) share_sizes_.erase(share);
@@ -135,6 +136,10 @@ bool RequestMemory::Full(LogTime now, uint64_t max) const {
 RequestMemory::Size RequestMemory::SizeOf(RequestShare share) const {
   const auto it = share_sizes_.find(share);
   return it == share_sizes_.end() ? Size() : it->second;
+}
+
+uint64_t RequestMemory::WeightOfPart(RequestShare share) const {
+  return weights_[IsLasting(share) ? 1 : 0];
 }
 
 void RequestMemory::Erase(const RequestKey& key) {

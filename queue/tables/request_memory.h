@@ -65,7 +65,8 @@ class RequestMemory {
     uint64_t weight = 0;  // the sum of WeightOf their outcomes
   };
   Size SizeOf(RequestShare share) const;
-  uint64_t weight() const { return weight_; }
+  // Of the part of the table that the share belongs to: the lasting ids, or all others.
+  uint64_t WeightOfPart(RequestShare share) const;
   LogTime Earliest() const { return order_.empty() ? LogTime::Never() : order_.begin()->expires; }
   // The sum of the entries' hashes.
   uint64_t hash() const { return hash_; }
@@ -104,7 +105,7 @@ class RequestMemory {
   ChangedKeys<RequestKey> added_;
   ChangedKeys<RequestKey> changed_;
   size_t series_ = 0;
-  uint64_t weight_ = 0;
+  std::array<uint64_t, 2> weights_ = {};  // by IsLasting
   uint64_t hash_ = 0;
 };
 

@@ -46,13 +46,13 @@ RequestShare ShareOf(const Command& command, const MachineParts& machine) {
     }
     return {};
   };
-  // Ids that last for hours must not use up the room of the queue's other calls.
-  const bool lasts_long = command.request.lifetime > kRequestLifetimeMax;
   RecordHash hash(13);
   hash.Add(std::visit(first_queue, command.body))
-      .Add(command.body.index(), command.request.in_series() ? 1 : (lasts_long ? 2 : 0));
+      .Add(command.body.index(), command.request.in_series() ? 1 : 0);
   // 35 bits take five bytes in a row. Shares that collide merely count together.
-  return RequestShare(hash.Finish() >> 29 | 1);
+  const uint64_t odd = hash.Finish() >> 29 | 1;
+  const bool lasts = !command.request.in_series() && command.request.lifetime > kRequestLifetimeMax;
+  return RequestShare(lasts ? odd + 1 : odd);
 }
 
 }  // namespace holdfast

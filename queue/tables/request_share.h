@@ -6,6 +6,10 @@
 // So the largest shares are refused first, and each leaves room for smaller ones. A queue's series
 // are a separate share. Series last for days, so they may fill only a small part of the table.
 //
+// An id outside a series is *lasting* if its lifetime exceeds kRequestLifetimeMax. Such ids have
+// their own shares, and their own part of the table: the same rule applies to them with half the
+// limit. They take no room from other ids, which would otherwise be refused for days.
+//
 // From kLevelOfRequestWeights on, each id counts with the weight of its outcome.
 //
 // Pure.
@@ -30,6 +34,10 @@ inline constexpr uint64_t kSeriesInShardMax = 100'000;
 // queue, or whose first job is gone, have one share for each kind.
 // REQUIRES: the jobs that the command names are loaded.
 RequestShare ShareOf(const Command& command, const MachineParts& machine);
+
+inline bool IsLasting(RequestShare share) {
+  return share != RequestShare() && share.value() % 2 == 0;
+}
 
 // 1, plus 1 for every 8 grants, plus 1 for every 32 irregular items. From the third on, an item is
 // irregular if its id does not continue the step of the two before it, or its code or time differs

@@ -124,15 +124,19 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   if (share.has_value() && sequence == 0 && command.request.lifetime > LogDuration::Seconds(300)) {
     share->second += " long";
   }
+  const auto lasts = [](const std::optional<Share>& of) {
+    return of.has_value() && of->second.ends_with(" long");
+  };
+  const uint64_t max = lasts(share) ? settings_.requests_max / 2 : settings_.requests_max;
   const auto is_full = [&](uint64_t weight_max) {
     uint64_t all = 0;
     uint64_t own = 0;
     for (const auto& [digest, request] : requests_) {
+      if (lasts(request.share) != lasts(share)) continue;
       all += std::min(request.weight, weight_max);
       if (request.share == share) own += std::min(request.weight, weight_max);
     }
-    return all >= settings_.requests_max &&
-           (!share.has_value() || all + own >= settings_.requests_max * 3 / 2);
+    return all >= max && (!share.has_value() || all + own >= max * 3 / 2);
   };
   if (!is_known && is_full(level_ >= FeatureLevel(7) ? UINT64_MAX : 1)) {
     if (!is_full(1)) Use("weight fills the request table");

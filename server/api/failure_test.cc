@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
+#include "server/api/message_enqueue.h"
 
 namespace holdfast {
 namespace {
@@ -52,6 +53,14 @@ TEST(Failure, WhereWaitingHelpsItTellsForHowLong) {
       FailureOf(absl::ResourceExhaustedError("full"), absl::Milliseconds(1500)).ToGrpc();
   EXPECT_EQ(Find<google::rpc::RetryInfo>(told)->retry_delay().seconds(), 1);
   EXPECT_EQ(Find<google::rpc::RetryInfo>(told)->retry_delay().nanos(), 500'000'000);
+}
+
+TEST(Failure, TooManyIdempotencyKeysNameTheCauseAndTheWayOn) {
+  const grpc::Status status = TooManyIdempotencyKeys("mail", LogDuration::Seconds(86'400)).ToGrpc();
+  EXPECT_EQ(ReasonOf(status), "REQUEST_TABLE_FULL");
+  for (const char* part : {"Idempotency-Key for queue mail", "dedup window of 24h", "dedup_key"}) {
+    EXPECT_NE(status.error_message().find(part), std::string::npos) << status.error_message();
+  }
 }
 
 TEST(Failure, AFieldIsNamed) {

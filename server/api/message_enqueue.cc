@@ -325,6 +325,17 @@ std::optional<Failure> WholeEnqueueFailure(const ExecuteResult& result, const Jo
   return WholeEnqueueFailure(result, static_cast<size_t>(jobs.size()), group_at);
 }
 
+Failure TooManyIdempotencyKeys(std::string_view queue, LogDuration dedup_window) {
+  Failure failure = FailureOf(OutcomeCode::kRequestTableFull);
+  failure.message = absl::StrCat(
+      "There is no room to remember another Idempotency-Key for queue ", std::string(queue),
+      ", because each one lasts for its dedup window of ",
+      absl::FormatDuration(absl::Microseconds(dedup_window.micros())),
+      "; nothing was done. Send the key as the job's dedup_key instead, set the queue's dedup "
+      "window to 5 minutes, or retry when older keys have expired.");
+  return failure;
+}
+
 void NoteGuardsOfEnqueue(const Outcome& outcome, std::string_view queue) {
   // The shard has counted a rejection that comes with warnings.
   if (outcome.code == OutcomeCode::kOk || outcome.replayed ||

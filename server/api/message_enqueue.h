@@ -57,6 +57,9 @@ std::optional<Failure> WholeEnqueueFailure(const ExecuteResult& result, size_t j
 std::optional<Failure> WholeEnqueueFailure(
     const ExecuteResult& result, const google::protobuf::RepeatedPtrField<v1::JobSpec>& jobs);
 
+// REQUEST_TABLE_FULL for an enqueue whose Idempotency-Key would last for its queue's dedup window.
+Failure TooManyIdempotencyKeys(std::string_view queue, LogDuration dedup_window);
+
 // Counts and logs the guards that have stopped the enqueue or its jobs, each once.
 void NoteGuardsOfEnqueue(const Outcome& outcome, std::string_view queue);
 

@@ -72,8 +72,12 @@ void HoldfastService::EnqueueFor(LogDuration id_lifetime, rpc::Call* call,
       request->request_sequence() == 0 ? GuardsOfEnqueue(call) : RejectionsOf(call);
   rejects.is_whole = IsWholeEnqueue(*request);
   command->Reject(rejects);
-  const auto respond = [call, request, response](const ExecuteResult& result) {
+  const auto respond = [call, request, response, id_lifetime](const ExecuteResult& result) {
     NoteGuardsOfEnqueue(result.outcome, request->queue());
+    if (id_lifetime > kRequestLifetimeMax && result.status.ok() &&
+        result.outcome.code == OutcomeCode::kRequestTableFull) {
+      return call->Finish(TooManyIdempotencyKeys(request->queue(), id_lifetime).ToGrpc());
+    }
     if (const auto failure = FailureOfEnqueue(*request, result)) {
       return call->Finish(failure->ToGrpc());
     }
