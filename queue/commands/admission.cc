@@ -1,11 +1,16 @@
 #include "queue/commands/admission.h"
 
+#include <algorithm>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
+#include "base/string_hash.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/restored_keys.h"
 #include "queue/model/caps.h"
@@ -21,6 +26,12 @@ struct JobLoad {
   bool is_of_command = false;  // otherwise it is in the queue already
 };
 
+JobLoad LoadOfNewJob(const JobSpec& spec) { return {spec.payload_size_bytes, spec.group, true}; }
+
+bool HasLimits(const QueueRecord& queue) {
+  return queue.options.max_jobs != 0 || queue.options.max_bytes != 0 || HasGroupCaps(queue);
+}
+
 // Adds a command's jobs to a copy of the counts that its queue's limits apply to.
 class RoomTrial {
  public:
@@ -31,14 +42,14 @@ class RoomTrial {
                .limit = queue.record.options.max_bytes} {}
 
   // `place`: the job's in the command.
-  void Add(size_t place, const JobSpec& spec, const std::optional<JobLoad>& replaced) {
+  void Add(size_t place, const JobLoad& job, const std::optional<JobLoad>& replaced) {
     if (replaced.has_value()) Remove(*replaced);
     // An exchange needs no room, even above a limit.
     if (!jobs_.Add(1) && !replaced.has_value()) Refuse(OutcomeCode::kQueueFullJobs);
-    if (!bytes_.Add(spec.payload_size_bytes)) Refuse(OutcomeCode::kQueueFullBytes);
-    if (spec.group.empty()) return;
-    Count& group = CountOfGroup(spec.group);
-    if (!group.Add(1) && !(replaced.has_value() && replaced->group == spec.group)) {
+    if (!bytes_.Add(job.bytes)) Refuse(OutcomeCode::kQueueFullBytes);
+    if (job.group.empty() || !HasGroupCaps(queue_.record)) return;
+    Count& group = CountOfGroup(job.group);
+    if (!group.Add(1) && !(replaced.has_value() && replaced->group == job.group)) {
       Refuse(OutcomeCode::kGroupFull, OutcomeNumber::OfFullGroup(place, group.limit));
     }
   }
@@ -82,7 +93,8 @@ class RoomTrial {
   void Remove(const JobLoad& job) {
     jobs_.Remove(1, job.is_of_command);
     bytes_.Remove(job.bytes, job.is_of_command);
-    if (!job.group.empty()) CountOfGroup(job.group).Remove(1, job.is_of_command);
+    if (job.group.empty() || !HasGroupCaps(queue_.record)) return;
+    CountOfGroup(job.group).Remove(1, job.is_of_command);
   }
 
   void Refuse(OutcomeCode code, OutcomeNumber number = {}) {
@@ -94,7 +106,7 @@ class RoomTrial {
   const QueueState& queue_;
   Count jobs_;
   Count bytes_;
-  std::map<std::string_view, Count> groups_;
+  absl::flat_hash_map<std::string_view, Count, StringHash, StringEqual> groups_;
   std::optional<Outcome> refusal_;
 };
 
@@ -104,9 +116,11 @@ JobLoad LoadOfQueuedJob(const Job& job, const Tables& tables) {
   return load;
 }
 
-Outcome RefusedByGuard(WarningCause cause) {
-  Outcome outcome = Refused(OutcomeCode::kWarningRejected);
-  outcome.number = OutcomeNumber::OfCause(cause);
+Outcome RefusedFor(const ItemOutcome& item) {
+  Outcome outcome = Refused(item.code);
+  if (item.code == OutcomeCode::kWarningRejected) {
+    outcome.number = OutcomeNumber::OfCause(GuardOfItem(item));
+  }
   return outcome;
 }
 
@@ -121,113 +135,140 @@ bool IsDuplicateInCommand(const JobSpec& spec, const JobSpec& earlier) {
   return has_window && !passes_window;
 }
 
-// Walks through the jobs of a whole enqueue, as EnqueueOne would.
+// Judges the jobs of a whole enqueue before any of them is added.
 class WholeTrial {
  public:
-  // `queue`: nullptr if it does not exist yet.
-  WholeTrial(const EnqueueCommand& command, QueueState* queue, const BatchNode* batch,
-             MachineParts* machine)
+  WholeTrial(const EnqueueCommand& command, const BatchNode* batch, MachineParts* machine)
       : command_(command),
-        queue_(queue),
-        batch_(batch),
+        queue_(machine->tables.queues.Find(command.queue)),
         machine_(machine),
-        joins_(Joins{command.batch.has_value() &&
-                     (batch == nullptr || batch->row.is_strict || command.batch->strict)}) {}
-
-  std::optional<Outcome> Run() {
-    // Expired jobs end here, before the room is counted.
-    for (const JobSpec& spec : command_.jobs) OwnerOf(AsJudged(spec));
-    if (queue_ != nullptr && HasLimits(queue_->record)) room_.emplace(*queue_);
-    for (size_t place = 0; place < command_.jobs.size(); ++place) {
-      if (std::optional<Outcome> refusal = Try(place)) return refusal;
+        terms_{.guards = machine->rejects,
+               .joins = Joins{command.batch.has_value() &&
+                              (batch == nullptr || batch->row.is_strict || command.batch->strict)},
+               .batch = batch},
+        judged_(command.jobs) {
+    const auto is_restored = [this](const JobSpec& spec) { return IsRestored(spec); };
+    if (std::ranges::none_of(command.jobs, is_restored)) return;
+    for (const JobSpec& spec : command.jobs) {
+      by_restore_key_.push_back(IsRestored(spec) ? SpecOfRestoreKey(spec) : spec);
     }
-    return room_.has_value() ? room_->Refusal() : std::nullopt;
+    judged_ = by_restore_key_;
+  }
+
+  WholeVerdict Run() {
+    // Expired jobs end here, before the room is counted.
+    FindOwners();
+    if (queue_ != nullptr && HasLimits(queue_->record)) room_.emplace(*queue_);
+    for (size_t place = 0; place < judged_.size(); ++place) {
+      if (const std::optional<ItemOutcome> item = Try(place)) return {.refusal = RefusedFor(*item)};
+    }
+    WholeVerdict verdict;
+    if (room_.has_value()) verdict.refusal = room_->Refusal();
+    if (!owners_.empty()) verdict.first_owner = owners_.front();
+    return verdict;
   }
 
  private:
-  static bool HasLimits(const QueueRecord& queue) {
-    return queue.options.max_jobs != 0 || queue.options.max_bytes != 0 || HasGroupCaps(queue);
-  }
-
-  // A pending job takes its key only at its release.
+  // A pending job takes its keys only at its release.
   bool UsesKey(const JobSpec& spec) const {
     return !spec.dedup_key.empty() && command_.pending.none();
   }
-
   bool IsRestored(const JobSpec& spec) const {
     return !spec.restore_key.empty() && command_.pending.none();
   }
-  // Only its restore key can make a restored job a duplicate.
-  JobSpec AsJudged(const JobSpec& spec) const {
-    return IsRestored(spec) ? SpecOfRestoreKey(spec) : spec;
-  }
 
-  KeyOwner OwnerOf(const JobSpec& spec) const {
-    if (queue_ == nullptr || !UsesKey(spec) || !IsValidSpec(spec)) return {};
-    return FindKeyOwner(queue_, spec, joins_, machine_);
-  }
-
-  std::optional<Outcome> Try(size_t place) {
-    const JobSpec spec = AsJudged(command_.jobs[place]);
-    if (!IsValidSpec(spec) || !IsValidSpec(command_.jobs[place]) || spec.past.has_value() ||
-        (spec.buried && !command_.pending.none())) {
-      return Refused(OutcomeCode::kInvalidArgument);
+  void FindOwners() {
+    if (queue_ == nullptr) return;
+    for (size_t place = 0; place < judged_.size(); ++place) {
+      const JobSpec& spec = judged_[place];
+      if (!UsesKey(spec) || !IsValidSpec(spec)) continue;
+      if (owners_.empty()) owners_.resize(judged_.size());
+      owners_[place] = FindKeyOwner(queue_, spec, terms_.joins, machine_);
     }
+  }
+
+  bool IsValid(size_t place) const {
+    const JobSpec& spec = command_.jobs[place];
+    return IsValidSpec(spec) && (!IsRestored(spec) || IsValidSpec(judged_[place])) &&
+           !spec.past.has_value() && (!spec.buried || command_.pending.none());
+  }
+
+  // The job's refusal, unless that is for lack of room.
+  std::optional<ItemOutcome> Try(size_t place) {
+    static const QueueRecord* const kNewQueue = new QueueRecord();
+    if (!IsValid(place)) return ItemOutcome{.code = OutcomeCode::kInvalidArgument, .due = {}};
+    const JobSpec& spec = judged_[place];
+    KeyOwner owner;
     std::optional<JobLoad> replaced;
     if (const auto earlier = added_by_key_.find(spec.dedup_key); earlier != added_by_key_.end()) {
-      const JobSpec other = AsJudged(command_.jobs[earlier->second]);
-      if (IsDuplicateInCommand(spec, other)) return std::nullopt;
-      if (!other.buried) replaced = JobLoad{other.payload_size_bytes, other.group, true};
-    } else if (const KeyOwner owner = OwnerOf(spec); owner.is_replaced) {
-      replaced = LoadOfQueuedJob(owner.node->job, machine_->tables);
-    } else if (owner.id != JobId()) {
-      return TryRepeat(spec, owner);
+      if (IsDuplicateInCommand(spec, *earlier->second)) return std::nullopt;
+      if (!earlier->second->buried) replaced = LoadOfNewJob(*earlier->second);
+    } else if (!owners_.empty()) {
+      owner = owners_[place];
+      if (owner.is_replaced) replaced = LoadOfQueuedJob(owner.node->job, machine_->tables);
     }
-    if (const auto cause = GuardOf(spec)) return RefusedByGuard(*cause);
-    if (room_.has_value()) room_->Add(place, spec, replaced);
-    if (UsesKey(spec) && place + 1 < command_.jobs.size()) added_by_key_[spec.dedup_key] = place;
-    return std::nullopt;
-  }
-
-  std::optional<WarningCause> GuardOf(const JobSpec& spec) const {
-    if (IsRestored(spec)) return std::nullopt;
-    if (queue_ != nullptr) return GuardOfNewJob(queue_->record, spec, machine_->rejects);
-    return GuardOfNewJob(QueueRecord(), spec, machine_->rejects);
-  }
-
-  std::optional<Outcome> TryRepeat(const JobSpec& spec, const KeyOwner& owner) const {
-    if (const auto cause = GuardOfRepeat(spec, owner, machine_->rejects)) {
-      return RefusedByGuard(*cause);
-    }
-    if (joins_ == Joins::kBatch && owner.node != nullptr &&
-        machine_->tables.FindBatchOf(owner.node->job) != batch_ &&
-        IsInRunningBatch(owner.node->job, machine_->tables)) {
-      return Refused(OutcomeCode::kInOtherBatch);
-    }
+    AdmissionTerms terms = terms_;
+    if (IsRestored(spec)) terms.guards = {};
+    const QueueRecord& queue = queue_ == nullptr ? *kNewQueue : queue_->record;
+    const std::optional<ItemOutcome> refusal =
+        RefuseJob(queue, spec, owner, terms, machine_->tables);
+    if (refusal.has_value() || owner.makes_duplicate()) return refusal;
+    if (room_.has_value()) room_->Add(place, LoadOfNewJob(spec), replaced);
+    if (UsesKey(spec) && place + 1 < judged_.size()) added_by_key_[spec.dedup_key] = &spec;
     return std::nullopt;
   }
 
   const EnqueueCommand& command_;
-  QueueState* const queue_;
-  const BatchNode* const batch_;
+  QueueState* const queue_;  // nullptr if it does not exist yet
   MachineParts* const machine_;
-  const Joins joins_;
+  const AdmissionTerms terms_;
+  // The command's jobs. Only its restore key can make a restored job a duplicate, so such a job has
+  // that as its dedup key here.
+  std::span<const JobSpec> judged_;
+  std::vector<JobSpec> by_restore_key_;      // backs judged_ if a job is restored
+  absl::InlinedVector<KeyOwner, 1> owners_;  // by place. Empty if no key was looked up
   std::optional<RoomTrial> room_;
-  std::map<std::string_view, size_t> added_by_key_;  // places in the command
+  absl::flat_hash_map<std::string_view, const JobSpec*, StringHash, StringEqual> added_by_key_;
 };
 
 }  // namespace
 
-bool IsInRunningBatch(const Job& job, const Tables& tables) {
+bool IsInOtherRunningBatch(const Job& job, const BatchNode* own, const Tables& tables) {
   const BatchNode* const batch = tables.FindBatchOf(job);
-  return batch != nullptr && batch->row.state < BatchState::kEnded &&
+  return batch != nullptr && batch != own && batch->row.state < BatchState::kEnded &&
          (IsBatchMember(job) || IsAwaitedByBatch(job));
 }
 
-std::optional<Outcome> RefuseWhole(const EnqueueCommand& command, const BatchNode* batch,
-                                   MachineParts* machine) {
-  if (!machine->rejects.is_whole) return std::nullopt;
-  return WholeTrial(command, machine->tables.queues.Find(command.queue), batch, machine).Run();
+WholeVerdict JudgeWhole(const EnqueueCommand& command, const BatchNode* batch,
+                        MachineParts* machine) {
+  if (!machine->rejects.is_whole) return {};
+  return WholeTrial(command, batch, machine).Run();
+}
+
+bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
+                     const MachineParts& machine) {
+  if (!HasLimits(queue.record)) return false;
+  RoomTrial room(queue);
+  absl::flat_hash_map<std::string_view, uint64_t, StringHash, StringEqual> bytes_by_new_key;
+  for (JobSpec spec : command.jobs) {
+    if (!command.pending.none()) spec.dedup_key = {};
+    JobLoad job = LoadOfNewJob(spec);
+    // At these levels a replaced job makes no room in its group. Its successor needs none if it
+    // has the same group, or replaces a job of this command.
+    std::optional<JobLoad> replaced;
+    if (const auto it = bytes_by_new_key.find(spec.dedup_key); it != bytes_by_new_key.end()) {
+      if (spec.on_repeat == OnRepeat::kKeep) continue;
+      replaced = JobLoad{.bytes = it->second, .is_of_command = true};
+      job.group = {};
+    } else if (const KeyForecast key = ForecastKey(queue, spec, machine); key.owner != JobId()) {
+      if (!key.replaces) continue;
+      replaced = LoadOfQueuedJob(*key.job, machine.tables);
+      if (std::exchange(replaced->group, {}) == job.group) job.group = {};
+    }
+    room.Add(0, job, replaced);
+    if (!spec.dedup_key.empty()) bytes_by_new_key[spec.dedup_key] = job.bytes;
+  }
+  return room.Refusal().has_value();
 }
 
 }  // namespace holdfast

@@ -70,22 +70,44 @@ inline std::optional<WarningCause> GuardOfNewJob(const QueueRecord& queue, const
   return std::nullopt;
 }
 
-// The same for a duplicate.
-inline std::optional<WarningCause> GuardOfRepeat(const JobSpec& spec, const KeyOwner& owner,
-                                                 Rejections guards) {
-  if (RepeatsCancelledJob(spec, owner) && guards.Guards(WarningCause::kDuplicateOfCancelledJob)) {
-    return WarningCause::kDuplicateOfCancelledJob;
+// True if the batch `own` cannot adopt the job. `own` is nullptr if it does not exist yet.
+bool IsInOtherRunningBatch(const Job& job, const BatchNode* own, const Tables& tables);
+
+struct AdmissionTerms {
+  Rejections guards = {};
+  Joins joins = Joins::kNoBatch;
+  const BatchNode* batch = nullptr;  // that the job joins, if it exists
+};
+// The item of a valid job that a guard or another batch refuses. A new job also needs room.
+inline std::optional<ItemOutcome> RefuseJob(const QueueRecord& queue, const JobSpec& spec,
+                                            const KeyOwner& owner, const AdmissionTerms& terms,
+                                            const Tables& tables) {
+  if (!owner.makes_duplicate()) {
+    if (const auto cause = GuardOfNewJob(queue, spec, terms.guards)) return GuardedItem(*cause);
+  } else if (RepeatsCancelledJob(spec, owner) &&
+             terms.guards.Guards(WarningCause::kDuplicateOfCancelledJob)) {
+    return GuardedItem(WarningCause::kDuplicateOfCancelledJob, owner.id);
+  } else if (terms.joins == Joins::kBatch && owner.node != nullptr &&
+             IsInOtherRunningBatch(owner.node->job, terms.batch, tables)) {
+    return ItemOutcome{.code = OutcomeCode::kInOtherBatch, .due = {}};
   }
   return std::nullopt;
 }
 
-// True if no other batch can adopt the job.
-bool IsInRunningBatch(const Job& job, const Tables& tables);
+struct WholeVerdict {
+  std::optional<Outcome> refusal = {};  // nullopt: the enqueue may run, or is not whole
+  // The owner of the first job's key, if the trial has looked it up. It is valid until a job
+  // changes. For a restored job, it is the owner of the restore key.
+  std::optional<KeyOwner> first_owner = {};
+};
+// This only brings the jobs of the command's keys up to date. `batch`: the open one that it names,
+// if that exists.
+WholeVerdict JudgeWhole(const EnqueueCommand& command, const BatchNode* batch,
+                        MachineParts* machine);
 
-// The outcome of a whole enqueue that must be refused. nullopt if it may run, or is not whole. This
-// only brings the jobs of its keys up to date. `batch`: the open one that it names, if that exists.
-std::optional<Outcome> RefuseWhole(const EnqueueCommand& command, const BatchNode* batch,
-                                   MachineParts* machine);
+// Whether WarningCause::kJobRefused applies. Only for levels below kLevelOfGuards.
+bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
+                     const MachineParts& machine);
 
 }  // namespace holdfast
 

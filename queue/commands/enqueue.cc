@@ -111,13 +111,10 @@ void JoinBatch(BatchNode* batch, Job* job, MachineParts* machine) {
   ++counts.failed;
 }
 
-// A strict batch takes the job that a duplicate stands for. False if another batch has it.
-bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineParts* machine) {
+// A strict batch takes the job that a duplicate stands for. REQUIRES: no other running one has it.
+void AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineParts* machine) {
   Job& job = node->job;
-  if (machine->tables.FindBatchOf(job) == batch || MutantIs(Mutant::kDuplicateNotAdopted)) {
-    return true;
-  }
-  if (IsInRunningBatch(job, machine->tables)) return false;
+  if (machine->tables.FindBatchOf(job) == batch || MutantIs(Mutant::kDuplicateNotAdopted)) return;
   machine->lifecycle.ChangeInPlace(queue, node, [&] {
     machine->tables.batches.Leave(&job, MemberEnd::kFailed, machine->now());
     machine->tables.batches.Add(batch, &job);
@@ -125,7 +122,6 @@ bool AdoptIntoBatch(BatchNode* batch, QueueState* queue, JobNode* node, MachineP
       machine->tables.batches.Retie(&job, BatchTie::kStopping, machine->now());
     }
   });
-  return true;
 }
 
 // The key remembers the batch, so further duplicates add nothing to its counts.
@@ -141,12 +137,7 @@ void CountUnfinishedOriginal(QueueState* queue, std::string_view key, KeyNote no
 // The outcome for a job whose dedup key is taken, and which replaces nothing.
 ItemOutcome EnqueueRepeat(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
                           BatchNode* batch, MachineParts* machine) {
-  if (owner.node != nullptr && IsStrict(batch) &&
-      !AdoptIntoBatch(batch, queue, owner.node, machine)) {
-    ItemOutcome item;
-    item.code = OutcomeCode::kInOtherBatch;
-    return item;
-  }
+  if (IsStrict(batch) && owner.node != nullptr) AdoptIntoBatch(batch, queue, owner.node, machine);
   if (IsStrict(batch) && owner.note.FailsBatch(batch->id)) {
     CountUnfinishedOriginal(queue, spec.dedup_key, owner.note, batch, machine);
   }
@@ -165,6 +156,63 @@ void FinishReplaced(QueueState* queue, JobNode* node, JobId successor, BatchNode
   --counts.cancelled;
 }
 
+KeyOwner OwnerOf(QueueState* queue, const JobSpec& spec, const BatchNode* batch,
+                 MachineParts* machine) {
+  if (spec.dedup_key.empty()) return {};
+  return FindKeyOwner(queue, spec, Joins{IsStrict(batch)}, machine);
+}
+
+// EnqueueOne for a valid job whose key has been looked up.
+ItemOutcome EnqueueWithOwner(QueueState* queue, const JobSpec& spec, const KeyOwner& owner,
+                             MachineParts* machine, const EnqueueTerms& terms) {
+  const auto& [batch, arrival, caps, kin, awaits_descendants, guards, is_tick] = terms;
+  const AdmissionTerms admission = {guards, Joins{IsStrict(batch)}, batch};
+  if (const auto refusal = RefuseJob(queue->record, spec, owner, admission, machine->tables)) {
+    return *refusal;
+  }
+  if (owner.makes_duplicate()) return EnqueueRepeat(queue, spec, owner, batch, machine);
+  ItemOutcome item;
+  if (!AdmitJob(*queue, spec, owner.node, caps, &item)) return item;
+  JobId id;
+  if (!ChooseId(spec, &machine->globals, &id)) {
+    item.code = OutcomeCode::kInvalidArgument;
+    return item;
+  }
+  item.replaced = owner.node != nullptr;
+  const LogTime now = machine->now();
+  Job job = NewJob(queue->record, spec, id, now);
+  job.has_own_ttl = spec.ttl != LogDuration() && machine->globals.level() >= kLevelOfRetiming;
+  job.is_oversized = caps == Caps::kJobsOnly;
+  if (!kin.empty()) {
+    job.kin = kin;
+    job.flow.awaits_descendants = awaits_descendants ? 1 : 0;
+    job.part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
+  }
+  LogTime due = now + spec.delay;
+  if (spec.max_delay != LogDuration()) {
+    due = LimitDelay(spec, item.replaced ? owner.node->job.created : job.created, now, &job);
+  }
+  if (item.replaced) {
+    job.keep_seconds = std::max<uint32_t>(job.keep_seconds, owner.node->job.keep_seconds);
+    FinishReplaced(queue, owner.node, id, batch, machine);
+  }
+  if (owner.yields != nullptr) YieldKey(queue, spec, owner.yields, machine);
+  JobNode* node = machine->lifecycle.Create(queue, job);
+  if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
+  if (batch != nullptr) JoinBatch(batch, &node->job, machine);
+  if (arrival != nullptr) machine->lifecycle.TakeOver(queue, &node->job, *arrival);
+  if (spec.buried) {
+    machine->lifecycle.Link(queue, node);
+  } else {
+    machine->lifecycle.MakeReadyAt(queue, node, due);
+  }
+  if (!spec.dedup_key.empty()) TakeDedupKey(queue, spec, node->job, machine);
+  item.job = id;
+  item.state = node->job.state;
+  if (item.state == JobState::kDelayed) item.due = node->job.due;
+  return item;
+}
+
 bool IsQueueFull(OutcomeCode code) {
   return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
 }
@@ -176,8 +224,8 @@ ItemOutcome EnqueueRestored(QueueState* queue, const JobSpec& spec, BatchNode* b
   item.code = OutcomeCode::kInvalidArgument;
   if (!IsValidSpec(spec) || spec.restore_key.size() > kDedupKeyBytesMax) return item;
   const JobSpec marked = SpecOfRestoreKey(spec);
-  const KeyOwner copy = FindKeyOwner(queue, marked, Joins{IsStrict(batch)}, machine);
-  if (copy.id != JobId()) return EnqueueRepeat(queue, marked, copy, batch, machine);
+  const KeyOwner copy = OwnerOf(queue, marked, batch, machine);
+  if (copy.id != JobId()) return EnqueueWithOwner(queue, marked, copy, machine, {.batch = batch});
   if (!AdmitJob(*queue, spec, nullptr, Caps::kAll, &item)) return item;
   item = EnqueueOne(queue, ClaimRestoredKey(queue, spec, machine), machine, {.batch = batch});
   if (item.code == OutcomeCode::kOk) TakeRestoreKey(queue, spec, item.job, machine);
@@ -191,7 +239,7 @@ EnqueueTerms TermsOfCommand(BatchNode* batch, const MachineParts& machine) {
 }
 
 Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* batch,
-                   MachineParts* machine) {
+                   const WholeVerdict& verdict, MachineParts* machine) {
   Outcome outcome;
   outcome.items.reserve(command.jobs.size());
   absl::flat_hash_map<std::string_view, ItemOutcome, StringHash, StringEqual> full_groups;
@@ -199,6 +247,10 @@ Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* 
   for (const JobSpec& spec : command.jobs) {
     if (!spec.restore_key.empty()) {
       outcome.items.push_back(EnqueueRestored(queue, spec, batch, machine));
+      continue;
+    }
+    if (verdict.first_owner.has_value() && outcome.items.empty()) {
+      outcome.items.push_back(EnqueueWithOwner(queue, spec, *verdict.first_owner, machine, terms));
       continue;
     }
     // A replace can make room in a group, but no job of a series may overtake a refused one.
@@ -258,7 +310,7 @@ Outcome EnqueueAllPending(const EnqueueCommand& command, MachineParts* machine) 
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Outcome outcome;
-  if (auto refusal = RefuseWhole(command, nullptr, machine)) return *std::move(refusal);
+  if (auto refusal = JudgeWhole(command, nullptr, machine).refusal) return *std::move(refusal);
   QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
   if (queue == nullptr) return outcome;
   for (const JobSpec& spec : command.jobs) {
@@ -309,14 +361,15 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
   const uint64_t growth = batch == nullptr ? BatchTable::BytesOf(row) + GrowthOf(row, change)
                                            : GrowthOf(batch->row, change);
   if (!batches.HasRoom(command.queue, growth)) return Refused(OutcomeCode::kTooManyBatches);
-  if (auto refusal = RefuseWhole(command, batch, machine)) return *std::move(refusal);
+  const WholeVerdict verdict = JudgeWhole(command, batch, machine);
+  if (verdict.refusal.has_value()) return *verdict.refusal;
   row.is_strict = row.is_strict_by_default = machine->globals.level() >= kLevelOfStrictBatches;
   QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
   if (queue == nullptr) return outcome;
   if (batch == nullptr)
     batch = batches.Open(BatchId(machine->globals.DrawVersion()), std::move(row));
   batches.Amend(batch, change);
-  outcome = EnqueueAll(command, queue, batch, machine);
+  outcome = EnqueueAll(command, queue, batch, verdict, machine);
   if (change.close && outcome.code == OutcomeCode::kOk) batches.Close(batch, now);
   outcome.number = OutcomeNumber::OfBatchState(batch->row.state);
   return outcome;
@@ -345,59 +398,8 @@ GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  const auto& [batch, arrival, caps, kin, awaits_descendants, guards, is_tick] = terms;
-  ItemOutcome item;
-  if (!IsValidSpec(spec)) {
-    item.code = OutcomeCode::kInvalidArgument;
-    return item;
-  }
-  const KeyOwner owner = spec.dedup_key.empty()
-                             ? KeyOwner()
-                             : FindKeyOwner(queue, spec, Joins{IsStrict(batch)}, machine);
-  if (owner.id != JobId() && !owner.is_replaced) {
-    if (const auto cause = GuardOfRepeat(spec, owner, guards)) return GuardedItem(*cause, owner.id);
-    return EnqueueRepeat(queue, spec, owner, batch, machine);
-  }
-  if (const auto cause = GuardOfNewJob(queue->record, spec, guards)) return GuardedItem(*cause);
-  if (!AdmitJob(*queue, spec, owner.node, caps, &item)) return item;
-  JobId id;
-  if (!ChooseId(spec, &machine->globals, &id)) {
-    item.code = OutcomeCode::kInvalidArgument;
-    return item;
-  }
-  item.replaced = owner.node != nullptr;
-  const LogTime now = machine->now();
-  Job job = NewJob(queue->record, spec, id, now);
-  job.has_own_ttl = spec.ttl != LogDuration() && machine->globals.level() >= kLevelOfRetiming;
-  job.is_oversized = caps == Caps::kJobsOnly;
-  if (!kin.empty()) {
-    job.kin = kin;
-    job.flow.awaits_descendants = awaits_descendants ? 1 : 0;
-    job.part_of = BatchOrParent::OfParent(ParentInKey(spec.dedup_key));
-  }
-  LogTime due = now + spec.delay;
-  if (spec.max_delay != LogDuration()) {
-    due = LimitDelay(spec, item.replaced ? owner.node->job.created : job.created, now, &job);
-  }
-  if (item.replaced) {
-    job.keep_seconds = std::max<uint32_t>(job.keep_seconds, owner.node->job.keep_seconds);
-    FinishReplaced(queue, owner.node, id, batch, machine);
-  }
-  if (owner.yields != nullptr) YieldKey(queue, spec, owner.yields, machine);
-  JobNode* node = machine->lifecycle.Create(queue, job);
-  if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
-  if (batch != nullptr) JoinBatch(batch, &node->job, machine);
-  if (arrival != nullptr) machine->lifecycle.TakeOver(queue, &node->job, *arrival);
-  if (spec.buried) {
-    machine->lifecycle.Link(queue, node);
-  } else {
-    machine->lifecycle.MakeReadyAt(queue, node, due);
-  }
-  if (!spec.dedup_key.empty()) TakeDedupKey(queue, spec, node->job, machine);
-  item.job = id;
-  item.state = node->job.state;
-  if (item.state == JobState::kDelayed) item.due = node->job.due;
-  return item;
+  if (!IsValidSpec(spec)) return {.code = OutcomeCode::kInvalidArgument, .due = {}};
+  return EnqueueWithOwner(queue, spec, OwnerOf(queue, spec, terms.batch, machine), machine, terms);
 }
 
 ItemOutcome EnqueueBuried(QueueState* queue, JobSpec spec, const FailureText& why,
@@ -423,10 +425,11 @@ ItemOutcome EnqueueUnguarded(QueueState* queue, const JobSpec& spec, MachinePart
     if (ExpiresBeforeDue(spec, queue->record) && !is_retry && !has_expired) {
       return EnqueueBuried(queue, spec, kWhyExpiresBeforeDue, machine, terms);
     }
-    if (!terms.is_tick && !spec.dedup_key.empty() && IsValidSpec(spec) &&
-        RepeatsCancelledJob(spec,
-                            FindKeyOwner(queue, spec, Joins{IsStrict(terms.batch)}, machine))) {
-      return EnqueueBuried(queue, spec, kWhyRepeatsCancelledJob, machine, terms);
+    if (!terms.is_tick && IsValidSpec(spec)) {
+      const KeyOwner owner = OwnerOf(queue, spec, terms.batch, machine);
+      return RepeatsCancelledJob(spec, owner)
+                 ? EnqueueBuried(queue, spec, kWhyRepeatsCancelledJob, machine, terms)
+                 : EnqueueWithOwner(queue, spec, owner, machine, terms);
     }
   }
   return EnqueueOne(queue, spec, machine, terms);
@@ -447,10 +450,11 @@ Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
   // It only uses up its number, so it must not bring a deleted queue back.
   if (machine->in_series && command.jobs.empty()) return {};
-  if (auto refusal = RefuseWhole(command, nullptr, machine)) return *std::move(refusal);
+  const WholeVerdict verdict = JudgeWhole(command, nullptr, machine);
+  if (verdict.refusal.has_value()) return *verdict.refusal;
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
-  return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, machine);
+  return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, verdict, machine);
 }
 
 }  // namespace holdfast

@@ -1,15 +1,14 @@
 #include "queue/commands/warnings.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <variant>
 
+#include "queue/commands/admission.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/key_owners.h"
-#include "queue/model/caps.h"
 #include "queue/model/group_rules.h"
 #include "queue/model/workflow.h"
 
@@ -89,41 +88,6 @@ bool DisplacesBuriedJob(const JobSpec& spec, const QueueState& queue, const Mach
   const Job* const earlier = ForecastKey(queue, spec, machine).yields;
   return earlier != nullptr && IsBuriedWithKey(*earlier) &&
          (IsInWorkflow(*earlier) || machine.globals.level() < kLevelOfLiveKeys);
-}
-
-// Adds the jobs to a copy of the queue's counts.
-bool LacksRoomForAll(const EnqueueCommand& command, const QueueState& queue,
-                     const MachineParts& machine) {
-  const QueueOptions& options = queue.record.options;
-  if (options.max_jobs == 0 && options.max_bytes == 0 && !HasGroupCaps(queue.record)) return false;
-  std::map<std::string_view, uint64_t> added_by_group;
-  QueueRecord record = queue.record;
-  std::map<std::string_view, uint64_t> bytes_by_new_key;
-  for (JobSpec spec : command.jobs) {
-    if (!command.pending.none()) spec.dedup_key = {};
-    const auto earlier = bytes_by_new_key.find(spec.dedup_key);
-    const KeyForecast key = ForecastKey(queue, spec, machine);
-    uint64_t freed = 0;
-    if (earlier != bytes_by_new_key.end()) {
-      if (spec.on_repeat == OnRepeat::kKeep) continue;
-      freed = earlier->second;
-    } else if (key.owner != JobId()) {
-      if (!key.replaces) continue;
-      if (key.job != nullptr && !key.job->is_oversized) freed = CountedBytesOf(*key.job);
-    } else {
-      if (!HasRoomForJob(record)) return true;
-      ++record.counts[static_cast<size_t>(JobState::kReady)];
-    }
-    if (!HasRoomForBytes(record, spec.payload_size_bytes, freed)) return true;
-    GroupRoom room = RoomOfGroup(queue, spec.group, key.replaces ? key.job : nullptr);
-    if (room.limit != 0 && earlier == bytes_by_new_key.end()) {
-      room.jobs += added_by_group[spec.group]++;
-      if (room.is_full()) return true;
-    }
-    record.bytes = record.bytes - freed + spec.payload_size_bytes;
-    if (!spec.dedup_key.empty()) bytes_by_new_key[spec.dedup_key] = spec.payload_size_bytes;
-  }
-  return false;
 }
 
 void WarnOfEnqueue(const EnqueueCommand& command, Rejections rejects, const MachineParts& machine,
