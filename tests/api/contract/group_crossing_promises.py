@@ -54,7 +54,7 @@ class GroupCrossings(GroupContract):
         self.settle("Delete", *self.take([second]))
         self.assertEqual((self.groups(), self.counts().groups), ([], 0))
 
-    @promise("Queue.group_failure", "What a failed job does to its group.")
+    @promise("Queue.group_failure", "Whether the other jobs of a group wait")
     def test_looser_options_free_the_group(self) -> None:
         _, waiting = self.stop_group()
         self.set_queue(group_failure=v1.GROUP_FAILURE_WAIT)
