@@ -372,10 +372,7 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   if (RateRoom(queue->record, machine->now()) == 0) return Refused(OutcomeCode::kRateLimited);
   const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);
   if (group != OutcomeCode::kOk) return Refused(group);
-  if (node->job.state == JobState::kBuried && IsInBatch(node->job)) {
-    machine->lifecycle.ChangeInPlace(
-        queue, node, [&] { RetieUnburied(&node->job, &machine->tables, machine->globals.now()); });
-  }
+  RetieLapsedJob(queue, node, machine);
   Outcome outcome;
   Lease(queue, node, {.holder = command.holder, .lease = command.lease}, machine,
         &outcome.grants.emplace_back());
