@@ -32,8 +32,8 @@ struct Verdict {
   // The work is complete. A handler that was cancelled may have given up, so its job fails instead
   // after a timeout, and runs again after a lost lease.
   [[nodiscard]] static Verdict Done() { return {}; }
-  // The job needs no more work. It is deleted, even after a timeout. After a lost lease, it is
-  // deleted unless it has been handed out again.
+  // The job needs no more work. It is deleted, even after a timeout, but runs again after a lost
+  // lease.
   [[nodiscard]] static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
   // Counts a failure; the queue's retry policy applies.
   [[nodiscard]] static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }

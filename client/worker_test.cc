@@ -482,7 +482,7 @@ TEST(Worker, LearnsOfACancelFromATouchAndRenewsUntilTheHandlerReturns) {
 }
 
 // The server accepts a late delete, so the worker must not send one for work that was given up.
-TEST(Worker, DeletesAJobWhoseLeaseWasLostOnlyIfItsHandlerSkipsIt) {
+TEST(Worker, NeverDeletesAJobWhoseLeaseWasLost) {
   const auto settlement_of = [](const Verdict& ending) {
     absl::Notification started;
     v1::Settlement verdict;
@@ -508,10 +508,10 @@ TEST(Worker, DeletesAJobWhoseLeaseWasLostOnlyIfItsHandlerSkipsIt) {
     EXPECT_TRUE(worker.Run().ok());
     return verdict;
   };
-  for (const Verdict& done : {Verdict::Done(), Verdict::Done().Then("next", "")}) {
+  for (const Verdict& done :
+       {Verdict::Done(), Verdict::Done().Then("next", ""), Verdict::Skipped()}) {
     EXPECT_EQ(settlement_of(done).release_jobs().mode(), v1::RELEASE_MODE_RETURN);
   }
-  EXPECT_TRUE(settlement_of(Verdict::Skipped()).has_delete_jobs());
 }
 
 TEST(Worker, SendsTheEndOfABlockedHandlersLogAsValidText) {

@@ -152,9 +152,10 @@ Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run)
 
 bool Worker::Finish(const WorkItem& item, Verdict verdict) {
   if (stuck_.contains(&item)) return false;
-  // The handler may have given up halfway, and the server would accept a late delete.
-  const bool may_be_half_done = item.cancelled() && !item.timed_out() &&
-                                verdict.kind == Verdict::Kind::kDelete && !verdict.is_skip;
+  // After a lost lease, the handler may have given up halfway, or skipped the job to leave it to
+  // another worker. The server would accept a late delete. After a timeout, Done fails anyway.
+  const bool may_be_half_done = item.cancelled_.load() && verdict.kind == Verdict::Kind::kDelete &&
+                                (verdict.is_skip || !item.timed_out());
   if (item.cancel_requested() || may_be_half_done) {
     verdict = Verdict::Snooze();
   } else if (item.timed_out()) {

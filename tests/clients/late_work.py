@@ -52,7 +52,7 @@ def cancelled_handler_never_deletes(scene: Scene) -> None:
 
 
 def handler_cancelled_by_node_is_not_done(scene: Scene) -> None:
-    proxy, worker = outlast_lease(scene, "return")
+    proxy, worker = outlast_lease(scene, "skip")
     scene.recover(proxy, lambda: numbers(worker, "cancelled"))
     scene.stop(worker)
     assert scene.done() == 0, "the job was deleted"
