@@ -60,6 +60,11 @@ inline constexpr WarningKind kWarnMoveBreaksOrder = {
     "move_breaks_order", "0.4.0", true, true, true,
     "The move would leave a group's delayed or buried job behind, so the moved jobs "
     "could run before it. First move the delayed and buried jobs."};
+inline constexpr WarningKind kWarnPurgeRemovesMore = {
+    "purge_removes_more", "0.6.0", true, false, true,
+    "A purge of the delayed jobs would also delete suspended workflows, or pending "
+    "jobs whose transactions are still open. To delete only the other delayed jobs, "
+    "use holdfast jobs delete --state delayed."};
 inline constexpr WarningKind kWarnGroupLimitBreaksOrder = {
     "group_limit_breaks_order", "0.4.0", true, true, true,
     "The queue is ordered, but with this limit the group's jobs would run at the same"
@@ -383,6 +388,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnKickDoublesJob,
     &kWarnDeadLettersElsewhere,
     &kWarnMoveBreaksOrder,
+    &kWarnPurgeRemovesMore,
     &kWarnGroupLimitBreaksOrder,
     &kWarnZeroIsUnlimited,
     &kWarnOmittedSettingReset,

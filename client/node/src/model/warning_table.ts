@@ -87,6 +87,14 @@ export const WARNING_KINDS = {
     text: "The move would leave a group's delayed or buried job behind, so the moved jobs " +
       "could run before it. First move the delayed and buried jobs.",
   },
+  purge_removes_more: {
+    fromServer: true,
+    rejectable: false,
+    guard: true,
+    text: "A purge of the delayed jobs would also delete suspended workflows, or pending " +
+      "jobs whose transactions are still open. To delete only the other delayed jobs, " +
+      "use holdfast jobs delete --state delayed.",
+  },
   group_limit_breaks_order: {
     fromServer: true,
     rejectable: true,

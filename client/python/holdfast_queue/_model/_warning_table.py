@@ -63,6 +63,11 @@ WARNING_KINDS = {
         True, True, True,
         "The move would leave a group's delayed or buried job behind, so the moved jobs "
         "could run before it. First move the delayed and buried jobs."),
+    "purge_removes_more": WarningKind(
+        True, False, True,
+        "A purge of the delayed jobs would also delete suspended workflows, or pending "
+        "jobs whose transactions are still open. To delete only the other delayed jobs, "
+        "use holdfast jobs delete --state delayed."),
     "group_limit_breaks_order": WarningKind(
         True, True, True,
         "The queue is ordered, but with this limit the group's jobs would run at the same"

@@ -44,6 +44,10 @@ enum WarningKind {
   MOVE_BREAKS_ORDER("move_breaks_order", true, true, true,
       "The move would leave a group's delayed or buried job behind, so the moved jobs "
           + "could run before it. First move the delayed and buried jobs."),
+  PURGE_REMOVES_MORE("purge_removes_more", true, false, true,
+      "A purge of the delayed jobs would also delete suspended workflows, or pending "
+          + "jobs whose transactions are still open. To delete only the other delayed jobs, "
+          + "use holdfast jobs delete --state delayed."),
   GROUP_LIMIT_BREAKS_ORDER("group_limit_breaks_order", true, true, true,
       "The queue is ordered, but with this limit the group's jobs would run at the same"
           + " time and could finish in any order. Keep max_reserved at 1, or split the group "
