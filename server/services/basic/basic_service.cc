@@ -75,7 +75,7 @@ void BasicService::Delete(rpc::Call* call, const basic::v1::DeleteRequest* reque
   if (const Violation violation = ToSettlement(*request, &settlement)) {
     return Refuse(call, *violation);
   }
-  SettleCall::Start(environment_->engine, call, std::move(settlement));
+  SettleCall::Start(*environment_, call, std::move(settlement));
 }
 
 void BasicService::Fail(rpc::Call* call, const basic::v1::FailRequest* request,
@@ -84,7 +84,7 @@ void BasicService::Fail(rpc::Call* call, const basic::v1::FailRequest* request,
   if (const Violation violation = ToSettlement(*request, call->connection().peer, &settlement)) {
     return Refuse(call, *violation);
   }
-  SettleCall::Start(environment_->engine, call, std::move(settlement));
+  SettleCall::Start(*environment_, call, std::move(settlement));
 }
 
 }  // namespace holdfast

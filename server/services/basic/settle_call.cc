@@ -26,6 +26,8 @@ std::optional<FailureCause> EndOfAttempt(const JobView& view, uint64_t attempt) 
   return end;
 }
 
+constexpr char kSettledByFail[] = "Fail has settled it already. Call only one of Delete and Fail";
+
 std::string ObstacleOfLateSettlement(const Job& job) {
   if (job.state == JobState::kBuried) {
     return absl::StrCat("it is buried. See holdfast why ", job.id.value());
@@ -33,16 +35,24 @@ std::string ObstacleOfLateSettlement(const Job& job) {
   return "it was handed out again, so its work may be done twice";
 }
 
+Failure LateSettlementFailure(const LeaseRef& lease, const std::string& obstacle) {
+  return {.answer = &kSettledTooLate,
+          .message = absl::StrCat("This call came too late to count. The lease of job ",
+                                  lease.job.value(), " has ended, and ", obstacle, ".")};
+}
+
 }  // namespace
 
-void SettleCall::Start(Engine* engine, rpc::Call* call, BasicSettlement settlement) {
+void SettleCall::Start(const CallEnvironment& environment, rpc::Call* call,
+                       BasicSettlement settlement) {
   // The caller's scope would make the job look gone, and the call would succeed.
   if (const auto refusal =
           auth::CallerOf(call).Check(auth::Permission::kWork, settlement.lease.queue)) {
     return call->Finish(refusal->ToGrpc());
   }
   auto* const self =
-      new SettleCall(auth::EngineOf(call, engine).get(), call, std::move(settlement));
+      new SettleCall(auth::EngineOf(call, environment.engine).get(), call, std::move(settlement));
+  self->knows_lapses_ = environment.Has(kLevelOfLapsedLeases);
   if (!self->settlement_.is_last) return self->Settle();
   self->Execute(NotifyHolderCommand{.leases = {self->settlement_.lease.ref}}, &SettleCall::Settle);
 }
@@ -61,7 +71,7 @@ void SettleCall::Settle(OutcomeCode) { Execute(settlement_.body, &SettleCall::Se
 
 void SettleCall::Settled(OutcomeCode code) {
   if (code == OutcomeCode::kOk) return Finish();
-  if (code != OutcomeCode::kLeaseInvalid) return FreeSlot();
+  if (code != OutcomeCode::kLeaseInvalid) return LookForLetter();
   engine_->Ask(JobQuery{.job = settlement_.lease.ref.job,
                         .failures_max = kKeptFailureRecords,
                         .with_payload = false},
@@ -73,7 +83,7 @@ void SettleCall::SettleLate(const JobResult& found) {
     failure_ = FailureOf(found.status);
     return Finish();
   }
-  if (found.jobs.empty()) return FreeSlot();
+  if (found.jobs.empty()) return LookForLetter();
   const LeaseRef& lease = settlement_.lease.ref;
   const JobView& view = found.jobs.front();
   const std::optional<FailureCause> end = EndOfAttempt(view, settlement_.lease.attempt);
@@ -87,11 +97,12 @@ void SettleCall::SettleLate(const JobResult& found) {
   CommandBody& body = settlement_.body;
   if (auto* const deletion = std::get_if<DeleteCommand>(&body)) {
     // A Delete in a finally block would drop the retry.
-    if (was_failed) obstacle_ = "Fail has settled it already. Call only one of Delete and Fail";
-    if (was_failed) return SettledLate(OutcomeCode::kLeaseInvalid);
-    // LeaseRule::kLatest does not reach a job that the end of its lease has buried.
-    deletion->accepts_lapsed = view.job.state == JobState::kBuried;
-    if (!deletion->accepts_lapsed) deletion->rule = LeaseRule::kLatest;
+    const bool was_failed_late = knows_lapses_ && view.job.state != JobState::kReserved &&
+                                 !view.job.has_lapsed && IsLatestToken(view.job, lease.token);
+    if (was_failed || was_failed_late) obstacle_ = kSettledByFail;
+    if (was_failed && !knows_lapses_) return SettledLate(OutcomeCode::kLeaseInvalid);
+    deletion->accepts_lapsed = knows_lapses_;
+    if (!knows_lapses_) deletion->rule = LeaseRule::kLatest;
   } else if (auto* const release = std::get_if<ReleaseCommand>(&body)) {
     if (was_failed) return FreeSlot();  // a repeat
     release->rule = LeaseRule::kLatest;
@@ -104,13 +115,28 @@ void SettleCall::SettleLate(const JobResult& found) {
 
 void SettleCall::SettledLate(OutcomeCode code) {
   if (has_expired_) NoteWarning(kWarnSettledLate, settlement_.lease.queue);
-  if (code != OutcomeCode::kOk && code != OutcomeCode::kJobNotFound) {
-    failure_ = {.answer = &kSettledTooLate,
-                .message = absl::StrCat("This call came too late to count. The lease of job ",
-                                        settlement_.lease.ref.job.value(), " has ended, and ",
-                                        obstacle_, ".")};
-  }
+  if (code == OutcomeCode::kJobNotFound) return LookForLetter();
+  if (code != OutcomeCode::kOk) failure_ = LateSettlementFailure(settlement_.lease.ref, obstacle_);
   FreeSlot();
+}
+
+// A job that is gone is usually done, and this call is a repeat. See kLapsedLetterKeepSeconds.
+void SettleCall::LookForLetter() {
+  if (!std::holds_alternative<DeleteCommand>(settlement_.body)) return FreeSlot();
+  const auto judge = [this](const JobResult& found) {
+    if (!found.status.ok()) {
+      failure_ = FailureOf(found.status);
+      return Finish();
+    }
+    if (!found.jobs.empty() && found.jobs.front().job.ending == Ending::kLetter) {
+      failure_ = LateSettlementFailure(
+          settlement_.lease.ref, "it has become a dead letter, so a redrive would run it again");
+    }
+    FreeSlot();
+  };
+  engine_->Ask(
+      JobQuery{.job = settlement_.lease.ref.job, .with_finished = true, .with_payload = false},
+      judge);
 }
 
 void SettleCall::FreeSlot() {

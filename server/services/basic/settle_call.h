@@ -1,7 +1,7 @@
 // One Delete or Fail of the basic API. Usually that is one command.
 //
 //   (last: notify) ─▶ settle ──ok──────────────────────────────────────────────────────▶ finish
-//                       ├──the job is gone───────────────────────────────┐
+//                       ├──the job is gone─────▶ look for a dead letter──┐
 //                       └──the lease has ended─▶ read the job ─▶ settle late ─▶ notify ─▶ finish
 //
 // The worker's Reserve call may be on another node. It learns of a valid lease's end from the
@@ -21,13 +21,14 @@
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
 #include "server/services/basic/basic_messages.h"
+#include "server/services/jobs/service.h"
 
 namespace holdfast {
 
 class SettleCall {
  public:
-  // `engine`: not confined to the caller yet.
-  static void Start(Engine* engine, rpc::Call* call, BasicSettlement settlement);
+  static void Start(const CallEnvironment& environment, rpc::Call* call,
+                    BasicSettlement settlement);
 
  private:
   using Step = void (SettleCall::*)(OutcomeCode);
@@ -42,13 +43,15 @@ class SettleCall {
   void Settled(OutcomeCode code);
   void SettleLate(const JobResult& found);
   void SettledLate(OutcomeCode code);
+  void LookForLetter();
   void FreeSlot();
   void Finish(OutcomeCode = {});
 
   Engine* const engine_;
   rpc::Call* const call_;
   BasicSettlement settlement_;
-  std::string obstacle_;  // why a late settlement would not count
+  std::string obstacle_;       // why a late settlement would not count
+  bool knows_lapses_ = false;  // the cluster has kLevelOfLapsedLeases
   bool has_expired_ = false;
   std::optional<Failure> failure_;
 };
