@@ -28,6 +28,7 @@
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/former_clusters.h"
 #include "server/engine/codec/inherited_ttl.h"
+#include "server/engine/codec/note_codec.h"
 #include "server/engine/codec/push_receipts.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -140,20 +141,6 @@ bool IsRejectionByFullGroup(const google::rpc::Status& error) {
   });
 }
 
-// A kicked job that its batch has counted as failed would be pending in the restored one. And the
-// cancel of a restored batch would delete the jobs that the original's has spared.
-bool RejoinsBatch(const Job& job, const BatchRow& batch) {
-  if (batch.cancel_requested) return IsOutboxEntry(job);
-  return IsOutboxEntry(job) || IsAwaitedByBatch(job) || job.state == JobState::kBuried;
-}
-
-// True if the cluster was about to delete the job, which is not cancelled yet.
-bool EndsWithItsBatch(const Job& job, const BatchRow& batch) {
-  const bool is_spared = job.tie == BatchTie::kNamed || job.tie == BatchTie::kStopping ||
-                         (batch.is_strict_by_default && job.tie == BatchTie::kFailed);
-  return batch.cancel_requested && !is_spared;
-}
-
 // A reserved job does not stop duplicates in the scope kWaiting. A pending one has no scope yet.
 DedupScope SavedScopeOf(const Job& job) {
   if (IsPending(job)) return DedupScope::kNaming;
@@ -210,6 +197,10 @@ absl::Status QueueRestorer::BeginShard(const ShardSnapshotDescriptor& descriptor
 }
 
 absl::Status QueueRestorer::OnOtherRow(Table table, std::string_view key, std::string_view value) {
+  if (table == Table::kPayload) {
+    const std::optional<JobId> job = JobOfNoteRowKey(shard_, key);
+    return job.has_value() ? OnNote(*job, value) : absl::OkStatus();
+  }
   if (table != Table::kMeta) return absl::OkStatus();
   const auto kind = static_cast<MetaKind>(key[sizeof(ShardId)]);
   if (kind == MetaKind::kCatalog) {
@@ -360,7 +351,6 @@ absl::Status QueueRestorer::OnJob(const Job& stored, const QueueRecord* queue) {
                    .is_adopted = job.tie == BatchTie::kStopping,
                    .holds_group = HasGroup(job) && WaitsForRetry(job) && !drops_delay &&
                                   target->second->queue.group_failure() > v1::GROUP_FAILURE_NEXT,
-                   .has_statuses = queue->push != nullptr && job.note_bytes != 0,
                    .is_oversized = job.is_oversized,
                    .awaits_outbox = job.awaits_outbox,
                    .is_pending = IsPending(job),
@@ -521,7 +511,6 @@ v1::JobSpec QueueRestorer::ToSpec(const SavedJob& job, const PayloadView& payloa
     *spec.mutable_ttl() = ToProto(std::max(ttl, kShortestSpan));
   }
   spec.set_buried(job.state == JobState::kBuried || ttl < kShortestSpan);
-  if (level_ >= kLevelOfRestoreKeys) KeepIdentity(job, payload, &spec);
   return spec;
 }
 
@@ -532,15 +521,18 @@ void QueueRestorer::Mark(std::string_view prefix, JobId id, v1::JobSpec* spec) c
 }
 
 void QueueRestorer::KeepIdentity(const SavedJob& job, const PayloadView& payload,
-                                 v1::JobSpec* spec) const {
+                                 std::string_view statuses, v1::JobSpec* spec) const {
   const auto end = window_ends_.find(job.id);
   const absl::Duration window =
       end == window_ends_.end() ? absl::ZeroDuration() : LeftUntil(end->second, wall_shift_);
   SetSavedKey(payload.dedup_key, job.key_scope, window, spec);
   const std::string& queue = job.target->request.queue();
-  const PushReceipt own = {
-      .queue = queue, .identity = {ClusterOfJob(former_clusters_, job.id, cluster_id_), job.id}};
-  AddWebhookIds(payload, push_queues_.contains(queue) ? std::optional(own) : std::nullopt, spec);
+  Provenance provenance = ProvenanceOfSaved(payload);
+  if (!statuses.empty() || push_queues_.contains(queue)) {
+    AddPushReceipt(queue, {ClusterOfJob(former_clusters_, job.id, cluster_id_), job.id},
+                   DecodePushStatuses(statuses).value_or(PushStatuses()), &provenance);
+  }
+  AddReceipts(provenance, spec);
 }
 
 absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
@@ -554,10 +546,29 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
     RETURN_IF_ERROR(MarkOtherCopies());
     FindHeldGroups();
   }
-  RETURN_IF_ERROR(AddHeldBack(id.value()));
-  if (job->place == id.value()) return AddJob(job, payload);
-  held_back_[job->place] = {job, std::string(payload)};
-  held_back_bytes_ += payload.size();
+  RETURN_IF_ERROR(PlaceLastJob());
+  last_job_ = job;
+  last_payload_ = payload;
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::OnNote(JobId id, std::string_view row) {
+  const auto entry = outbox_entries_.find(id);
+  const bool is_entry = entry != outbox_entries_.end();
+  if (!is_entry && (last_job_ == nullptr || last_job_->id != id)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(JobNote note, DecodeNoteRow(row));
+  if (note.statuses.empty()) return absl::OkStatus();
+  (is_entry ? entry->second.statuses : statuses_[id]) = std::move(note.statuses);
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::PlaceLastJob() {
+  const SavedJob* const job = std::exchange(last_job_, nullptr);
+  if (job == nullptr) return absl::OkStatus();
+  RETURN_IF_ERROR(AddHeldBack(job->id.value()));
+  if (job->place == job->id.value()) return AddJob(job, last_payload_);
+  held_back_[job->place] = {job, last_payload_};
+  held_back_bytes_ += last_payload_.size();
   return absl::OkStatus();
 }
 
@@ -572,6 +583,8 @@ absl::Status QueueRestorer::AddHeldBack(uint64_t end) {
 }
 
 absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload) {
+  const auto noted = statuses_.extract(job->id);
+  const std::string_view statuses = noted.empty() ? std::string_view() : noted.mapped();
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   const std::vector<JobId> earlier = IdsInRestoreKey(cluster_id_, RestoreKeyOf(view));
   if (job->still_there || (!earlier.empty() && listed_copies_.contains(earlier.back()))) {
@@ -581,6 +594,7 @@ absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload
   }
   if (LeaveOutIfInWorkflow(*job)) return absl::OkStatus();
   v1::JobSpec spec = ToSpec(*job, view);
+  if (level_ >= kLevelOfRestoreKeys) KeepIdentity(*job, view, statuses, &spec);
   Mark(earlier.empty() ? key_prefix_ : RestoreKeyPrefix(cluster_id_, round_, earlier.back()),
        job->id, &spec);
   if (const auto held = held_until_.find(job->group); held != held_until_.end()) {
@@ -595,7 +609,9 @@ absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload
     return absl::OkStatus();
   }
   if (job->batch != nullptr && job->state == JobState::kBuried) job->batch->NoteBuried();
-  if (job->has_statuses || HasPushReceipts(payload)) ++counts_.statuses_lost;
+  if (level_ < kLevelOfRestoreKeys && (!statuses.empty() || HasPushReceipts(payload))) {
+    ++counts_.statuses_lost;
+  }
   return Add(std::move(spec), payload, job->target, job->is_adopted ? nullptr : job->batch,
              {.letter = job->awaits_outbox,
               .steps = job->is_root,
@@ -606,11 +622,12 @@ absl::Status QueueRestorer::AddJob(const SavedJob* job, std::string_view payload
 absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Target* target,
                                 RestoredBatch* batch, Losses losses) {
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
+  const size_t bytes = payload.size() + spec.restored().ByteSizeLong();
   // A smaller job of a group must not get into a nearly full queue that refuses the one before it.
   const bool may_pass = !spec.group().empty() && target->queue.max_bytes() > 0 &&
                         payload.size() < largest_unsent_bytes_;
   if (may_pass || unsent_jobs_ == kItemsPerCommandMax ||
-      unsent_bytes_ + payload.size() > kRestoreRequestBytes) {
+      unsent_bytes_ + bytes > kRestoreRequestBytes) {
     RETURN_IF_ERROR(SendAll());
   }
   if (batch != target->batch) RETURN_IF_ERROR(Send(target));
@@ -623,7 +640,7 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
   target->losses.push_back(losses);
   largest_unsent_bytes_ = std::max(unsent_jobs_ == 0 ? 0 : largest_unsent_bytes_, payload.size());
   ++unsent_jobs_;
-  unsent_bytes_ += payload.size();
+  unsent_bytes_ += bytes;
   return absl::OkStatus();
 }
 
@@ -680,6 +697,7 @@ absl::Status QueueRestorer::SendAll() {
 }
 
 absl::Status QueueRestorer::EndShard() {
+  RETURN_IF_ERROR(PlaceLastJob());
   RETURN_IF_ERROR(AddHeldBack(UINT64_MAX));
   RETURN_IF_ERROR(SendAll());
   jobs_.clear();
@@ -704,10 +722,16 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
     return absl::OkStatus();
   }
   const auto now = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()) - wall_shift_.micros());
+  std::optional<EarlierPushes> pushes;
+  if (level_ >= kLevelOfRestoreKeys && entry.job.travel != Travel::kFollowUp &&
+      (!entry.statuses.empty() || push_queues_.contains(std::string(lane.source)))) {
+    pushes = EarlierPushes{.cluster = entry.cluster_id, .statuses = entry.statuses};
+  }
   ASSIGN_OR_RETURN(
       const std::string bytes,
       EncodeArrivingJob(entry.job, lane, entry.payload,
-                        std::max(AsOutboxEntry(entry.job).departure(), LogTime::FromMicros(now))));
+                        std::max(AsOutboxEntry(entry.job).departure(), LogTime::FromMicros(now)),
+                        pushes));
   ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(job.payload));
   if (LeaveOutIfOversized(target, job.payload.size())) {
@@ -728,16 +752,11 @@ absl::Status QueueRestorer::AddOutboxEntry(const SavedOutboxEntry& entry) {
     target.held_groups[spec.group()] = FromProto(spec.delay());
   }
   Mark(key_prefix_, entry.job.id, &spec);
-  const bool was_pushed = push_queues_.contains(std::string(lane.source));
   if (level_ >= kLevelOfRestoreKeys) {
-    const PushReceipt own = {.queue = lane.source, .identity = {entry.cluster_id, entry.job.id}};
-    const bool has_own = was_pushed && entry.job.travel != Travel::kFollowUp;
-    AddWebhookIds(view, has_own ? std::optional(own) : std::nullopt, &spec);
+    AddReceipts(ProvenanceOfSaved(view), &spec);
+  } else if (!entry.statuses.empty() || HasPushReceipts(job.payload)) {
+    ++counts_.statuses_lost;
   }
-  // The statuses become a receipt only on arrival. An entry with an ending has a note in any case.
-  const bool has_statuses =
-      entry.job.note_bytes != 0 && (entry.job.ending == Ending::kNone || was_pushed);
-  if (has_statuses || HasPushReceipts(job.payload)) ++counts_.statuses_lost;
   return Add(std::move(spec), job.payload, &target, entry.batch, {.transit = true});
 }
 

@@ -16,6 +16,9 @@
 // Payloads come in the order of their ids, but a pending job joins its group at its release. So up
 // to 64 MiB of such payloads are held back until their place comes.
 //
+// From kLevelOfRestoreKeys on, a job's push statuses become a receipt (push_receipts.h). They are
+// in its note, which follows its payload, so each job is placed only at the next payload.
+//
 // Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
 //
 // Parents and children name each other by id, so jobs with a parent or steps are left out, and so
@@ -83,7 +86,7 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t batches = 0;
     uint64_t were_in_transit = 0;     // restored jobs that may have arrived since the backup
     uint64_t batches_left_alone = 0;  // see RestoredBatch::End
-    uint64_t statuses_lost = 0;       // jobs with push statuses that were sent to the cluster
+    uint64_t statuses_lost = 0;       // jobs with push statuses, below kLevelOfRestoreKeys
     uint64_t not_pushing = 0;         // push queues that keep other options and do not push
     uint64_t overridden_groups = 0;   // that got their overrides back
     uint64_t paused_groups = 0;       // among these
@@ -152,6 +155,7 @@ class QueueRestorer final : public BackupVisitor {
     RestoredBatch* batch = nullptr;
     std::string payload = {};
     std::string cluster_id = {};  // that issued its id
+    std::string statuses = {};
   };
   struct SavedJob {
     JobId id;
@@ -169,7 +173,6 @@ class QueueRestorer final : public BackupVisitor {
     DedupScope key_scope = DedupScope::kWindow;
     bool is_adopted = false;
     bool holds_group = false;
-    bool has_statuses = false;
     bool is_oversized = false;
     bool awaits_outbox = false;
     bool is_pending = false;
@@ -209,8 +212,12 @@ class QueueRestorer final : public BackupVisitor {
   v1::JobSpec ToSpec(const SavedJob& job, const PayloadView& payload) const;
   // `prefix` and `id` make up the restore key.
   void Mark(std::string_view prefix, JobId id, v1::JobSpec* spec) const;
-  // Gives the job its own dedup key and its webhook-id.
-  void KeepIdentity(const SavedJob& job, const PayloadView& payload, v1::JobSpec* spec) const;
+  // Gives the job its own dedup key, its webhook-id and its recipients.
+  void KeepIdentity(const SavedJob& job, const PayloadView& payload, std::string_view statuses,
+                    v1::JobSpec* spec) const;
+  absl::Status OnNote(JobId id, std::string_view row);
+  // Adds the job of the last payload, or holds it back.
+  absl::Status PlaceLastJob();
   absl::Status AddJob(const SavedJob* job, std::string_view payload);
   // Adds the jobs that were held back for a place before `end`, and those beyond the limit.
   absl::Status AddHeldBack(uint64_t end);
@@ -253,6 +260,9 @@ class QueueRestorer final : public BackupVisitor {
   std::map<GroupId, LogTime> held_until_;
   std::map<uint64_t, std::pair<const SavedJob*, std::string>> held_back_;  // by place
   size_t held_back_bytes_ = 0;
+  const SavedJob* last_job_ = nullptr;  // nullptr: it is placed
+  std::string last_payload_;
+  std::map<JobId, std::string> statuses_;  // of the last job and those that are held back
   absl::Time holds_found_;
   bool originals_marked_ = false;
   size_t unsent_jobs_ = 0;

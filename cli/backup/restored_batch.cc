@@ -10,7 +10,9 @@
 #include "client/duration.h"
 #include "client/status.h"
 #include "queue/model/command.h"
+#include "queue/model/job_views.h"
 #include "queue/model/state_hash.h"
+#include "queue/tables/outbox.h"
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -28,6 +30,19 @@ std::string PartOfBatch(const BatchRow& row, std::string_view role) {
 }
 
 }  // namespace
+
+// A kicked job that its batch has counted as failed would be pending in the restored one. And the
+// cancel of a restored batch would delete the jobs that the original's has spared.
+bool RejoinsBatch(const Job& job, const BatchRow& batch) {
+  if (batch.cancel_requested) return IsOutboxEntry(job);
+  return IsOutboxEntry(job) || IsAwaitedByBatch(job) || job.state == JobState::kBuried;
+}
+
+bool EndsWithItsBatch(const Job& job, const BatchRow& batch) {
+  const bool is_spared = job.tie == BatchTie::kNamed || job.tie == BatchTie::kStopping ||
+                         (batch.is_strict_by_default && job.tie == BatchTie::kFailed);
+  return batch.cancel_requested && !is_spared;
+}
 
 absl::Status RestoredBatch::LookUp(Client* client) {
   v1::GetBatchRequest request;

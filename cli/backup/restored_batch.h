@@ -21,8 +21,14 @@
 #include "client/client.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/feature_level.h"
+#include "queue/model/job.h"
 
 namespace holdfast {
+
+// False if the job comes back without its batch.
+bool RejoinsBatch(const Job& job, const BatchRow& batch);
+// True if the cluster was about to delete the job, which is not cancelled yet.
+bool EndsWithItsBatch(const Job& job, const BatchRow& batch);
 
 class RestoredBatch {
  public:

@@ -116,17 +116,13 @@ void SetSavedKey(std::string_view key, DedupScope scope, absl::Duration window, 
       ToProto(std::clamp(window, absl::Microseconds(1), SpanOf(kDedupWindowMax)));
 }
 
-void AddWebhookIds(const PayloadView& payload, std::optional<PushReceipt> own, v1::JobSpec* spec) {
-  std::vector<PushReceipt> receipts = ProvenanceOfSaved(payload).receipts;
-  if (own.has_value() && std::ranges::count(receipts, own->queue, &PushReceipt::queue) == 0) {
-    if (receipts.size() == kPushReceiptsMax) receipts.erase(receipts.begin() + 1);
-    receipts.push_back(*own);
-  }
-  for (const PushReceipt& receipt : receipts) {
+void AddReceipts(const Provenance& provenance, v1::JobSpec* spec) {
+  for (const PushReceipt& receipt : provenance.receipts) {
     v1::WebhookId* const id = spec->mutable_restored()->add_webhook_ids();
     id->set_queue(std::string(receipt.queue));
     id->set_cluster_id(std::string(receipt.identity.cluster));
     id->set_job_id(receipt.identity.job.value());
+    id->set_recipients(receipt.recipients);
   }
 }
 

@@ -6,7 +6,6 @@
 #define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,9 +48,8 @@ void SetRestoreKey(std::string_view prefix, std::string_view name, v1::JobSpec* 
 void MarkAsRestored(std::string_view prefix, std::string_view name, v1::JobSpec* spec);
 // Gives the spec the key of a stored job. `window`: what is left of it. It may be negative.
 void SetSavedKey(std::string_view key, DedupScope scope, absl::Duration window, v1::JobSpec* spec);
-// Adds the ids under which push queues have sent the job. `own` counts unless the payload has one
-// for its queue. It may be nullopt.
-void AddWebhookIds(const PayloadView& payload, std::optional<PushReceipt> own, v1::JobSpec* spec);
+// Adds the ids under which push queues have sent the job, and the subscribers that have it.
+void AddReceipts(const Provenance& provenance, v1::JobSpec* spec);
 
 // REQUIRES: the payload comes from DecodePayload, which has checked it.
 Provenance ProvenanceOfSaved(const PayloadView& payload);

@@ -129,8 +129,14 @@ Violation ReadRestoredJob(const v1::RestoredJob& restored, std::string* buffer, 
       return MakeViolation("restored.webhook_ids",
                            "must be at most 4, each with a queue's name and a cluster's id");
     }
-    provenance.receipts.push_back(
-        {.queue = id.queue(), .identity = {id.cluster_id(), JobId(id.job_id())}});
+    if (id.recipients().size() % kRecipientBytes != 0 ||
+        id.recipients().size() > kRecipientsMax * kRecipientBytes) {
+      return MakeViolation("restored.webhook_ids.recipients",
+                           "must be at most 100 hashes of 8 bytes");
+    }
+    provenance.receipts.push_back({.queue = id.queue(),
+                                   .identity = {id.cluster_id(), JobId(id.job_id())},
+                                   .recipients = id.recipients()});
   }
   *buffer = EncodeProvenance(provenance);
   payload->provenance = *buffer;
