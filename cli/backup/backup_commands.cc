@@ -260,12 +260,6 @@ std::string StepsAfterRestore(const NodeRestoreOptions& options, const RestoredN
         "Add other nodes on empty directories: see holdfast cluster add --help\n";
   }
   text += "Access tokens that you revoked after the backup work again, so revoke them again.\n";
-  if (options.generation == 1) {
-    text +=
-        "If the cluster was recovered or restored after the backup, ids and lease tokens will "
-        "repeat. "
-        "In that case, restore with --generation 2 instead.\n";
-  }
   return text;
 }
 
@@ -303,11 +297,8 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
   WarnOfPausedPushes(node.paused_queues, "holdfast resume");
   PrintBackupResult(
       *context, json,
-      absl::StrCat(
-          BackupText(reader.header(), node.trailer, node.on_their_way), "\n",
-          StepsAfterRestore(options, node, start),
-          "Then take a new backup. To replace this cluster from an older one, use --generation ",
-          arguments.generation + 1, ".\n"));
+      absl::StrCat(BackupText(reader.header(), node.trailer, node.on_their_way), "\n",
+                   StepsAfterRestore(options, node, start), "Then take a new backup.\n"));
   return absl::OkStatus();
 }
 
@@ -379,8 +370,8 @@ void WarnOfPushLosses(const CliContext& context, const QueueRestorer::Counts& co
   }
   if (counts.statuses_lost > 0) {
     WarnOfBackup(absl::StrCat(
-        "restored jobs lose their push statuses, so subscribers that had them get them again "
-        "(jobs: ",
+        "restored jobs lose their push statuses below feature level 10, so subscribers that had "
+        "them get them again (jobs: ",
         counts.statuses_lost, ")"));
   }
   for (const std::string& name : pushes.iron_queues()) {
@@ -509,7 +500,7 @@ void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
       ->needs(data_dir);
   restore
       ->add_option("--generation", arguments->generation,
-                   "Advance ids and tokens by this times 2^32: 2 for a backup's second restore")
+                   "Rarely needed: each above 1 skips another 2^32 ids and tokens")
       ->capture_default_str()
       ->check(CLI::Range(1u, 1000u))
       ->needs(data_dir);

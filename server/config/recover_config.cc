@@ -148,11 +148,12 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
       ->excludes("--shard");
   app.add_flag("--force", config.force,
                "Recover although other nodes still serve, have newer data, were recovered, or "
-               "reject this one. This can lose jobs, or run them in two clusters");
+               "reject this one, and never as a drill. This can lose jobs, or run them in two "
+               "clusters");
   app.add_option("--generation", config.generation,
                  "With --shard, the number of this recovery; default: the next that this node "
-                 "knows. Without, 2 for the second recovery or restore of the same cluster, and so "
-                 "on, so that no id or token is issued twice; default: 1")
+                 "knows. Without, it is rarely needed: each above 1 skips another 2^32 ids and "
+                 "tokens")
       ->check(CLI::Range(1u, 1000u));
   AddRecoveryTlsFlags(&app, &config.tls);
   app.add_option("--format", format, "text or json")

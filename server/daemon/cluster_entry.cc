@@ -154,6 +154,9 @@ absl::Status EnterCluster(const ServeConfig& config, const std::optional<Restore
   if (restored.has_value()) {
     options.origin = "restored from " + restored->origin;
     options.level_max = restored->level;
+    options.dates_id = restored->steps > 0;
+    // A version that would not advance its ids by that date must not be among the founders.
+    if (options.dates_id) options.origin += ", ids by the clock";
   } else if (config.founder() == nullptr || HasMetCluster(config)) {
     return JoinCluster(config, reasons, data);
   } else {

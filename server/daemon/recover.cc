@@ -24,6 +24,7 @@
 #include "server/config/file_owner.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/clock_keeper.h"
+#include "server/daemon/drill_mark.h"
 #include "server/daemon/fence_mark.h"
 #include "server/daemon/recover_advice.h"
 #include "server/daemon/recover_report.h"
@@ -43,7 +44,7 @@ namespace {
 constexpr absl::Duration kRecoverAsksEvery = absl::Milliseconds(250);
 constexpr char kNotFencedWarning[] =
     "the old cluster is not fenced, which is right for a drill. Start a drill's copy on an "
-    "isolated network, with another --listen and with --push-allow none. For a real failover, ";
+    "isolated network, with another --listen. For a real failover, ";
 
 absl::StatusOr<std::unique_ptr<NodeTls>> OpenRecoveryTls(const TlsConfig& tls, NodeId node) {
   ServeConfig settings;
@@ -69,17 +70,14 @@ std::vector<ShardId> ShardsToRecover(const RecoverConfig& config, const StoppedN
   return shards;
 }
 
-std::string WhatNextForNode(const StoppedNode& node, const std::string& start,
-                            uint32_t generation) {
+std::string WhatNextForNode(const StoppedNode& node, const std::string& start) {
   return absl::StrCat(
       "node ", node.identity().node.value(), " is the only member of the new cluster ",
       node.identity().cluster.cluster_id,
       ".\nAll leases have ended, and job ids and tokens have advanced.\n", start,
       "Then add other nodes on empty data directories: holdfast cluster add --help\n"
       "The new cluster refuses the data directories of the old cluster's other nodes.\n"
-      "Take a new backup. To replace this cluster from another old node or an older backup, use "
-      "--generation ",
-      generation + 1, ".\n");
+      "Take a new backup.\n");
 }
 
 std::string WhatNextForShard(const RecoverConfig& config, ShardId shard, uint32_t generation) {
@@ -125,6 +123,7 @@ class RecoverCommand {
   void AdviseOnWorkflows();
   void ReportFence();
   std::string ReportStart(const RecoverAdvice::Start& start);
+  absl::Status UpdateDrillMark();
   absl::Status MakeNewCluster();
   absl::Status RunOnlyFence();
   absl::Status RunForNode();
@@ -287,10 +286,22 @@ absl::Status RecoverCommand::RunOnlyFence() {
                             ", so --fence only fences that one, whose later changes are lost. To "
                             "recover the present cluster, leave out --fence"));
   if (is_dry_run()) return absl::OkStatus();
+  RETURN_IF_ERROR(RemoveDrillMark(*node_.data));
   RETURN_IF_ERROR(node_.data->FenceFormerCluster());
   if (config_.force) RETURN_IF_ERROR(CancelStartCheck(*node_.data));
   report_.Say(ReportStart(advice_.ToServe()));
   ReportFence();
+  return absl::OkStatus();
+}
+
+absl::Status RecoverCommand::UpdateDrillMark() {
+  const Identity& identity = node_.identity();
+  // An interrupted run may have stored the fence.
+  const bool fences = config_.fence || identity.fenced_cluster_id == identity.cluster.cluster_id;
+  if (fences || config_.force) return RemoveDrillMark(*node_.data);
+  if (verdict_.is_drill || IsStandbyNode(node_)) RETURN_IF_ERROR(MarkAsDrill(*node_.data));
+  ASSIGN_OR_RETURN(const bool is_drill, HasDrillMark(*node_.data));
+  if (is_drill) report_.Warn(DrillMarkWarning(*node_.data));
   return absl::OkStatus();
 }
 
@@ -311,8 +322,8 @@ absl::Status RecoverCommand::MakeNewCluster() {
   report_.AddLostTransfers(inventory.Lost());
   const bool has_fence = node_.identity().fenced_cluster_id == former;  // also from an earlier run
   const bool may_be_drill = !has_fence && (is_standby || verdict_.is_drill);
-  report_.Say(WhatNextForNode(
-      node_, ReportStart(may_be_drill ? advice_.ToDrill() : advice_.ToServe()), generation));
+  report_.Say(
+      WhatNextForNode(node_, ReportStart(may_be_drill ? advice_.ToDrill() : advice_.ToServe())));
   if (has_fence) {
     ReportFence();
   } else if (is_standby) {
@@ -346,6 +357,7 @@ absl::Status RecoverCommand::RunForNode() {
   RETURN_IF_ERROR(WarnOfPreparedShards());
   if (is_dry_run()) return absl::OkStatus();
   if (config_.force) RETURN_IF_ERROR(CancelStartCheck(*node_.data));
+  RETURN_IF_ERROR(UpdateDrillMark());
   if (is_alone) {
     report_.Say("Nothing to do: this node is already the only member. Ids and tokens stay.\n");
     if (config_.force) report_.Say("It will start even if another cluster has the same jobs.\n");

@@ -1,5 +1,6 @@
 #include "server/daemon/recover_whole.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "absl/time/clock.h"
 #include "base/disk_space.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
@@ -50,7 +52,7 @@ ClusterMember OnlyMember(const StoppedNode& node) {
           .state = MemberState::kVoter};
 }
 
-// By shard, as the first run of this recovery has found them.
+// By shard, as the first run of this recovery with so many steps has found them.
 absl::StatusOr<std::vector<uint64_t>> CountersBeforeAdvance(const StoppedNode& node,
                                                             const std::string& new_cluster,
                                                             uint32_t steps) {
@@ -69,11 +71,10 @@ absl::StatusOr<std::vector<uint64_t>> CountersBeforeAdvance(const StoppedNode& n
       return absl::FailedPreconditionError(absl::StrCat(
           "this recovery was interrupted: run it again with --generation ", counters.back()));
     }
-    counters.pop_back();
-  } else {
-    for (const CopyPosition& position : node.positions) {
-      ASSIGN_OR_RETURN(counters.emplace_back(), NextSequenceOf(position.shard, *node.state));
-    }
+    counters.clear();
+  }
+  for (const CopyPosition& position : node.positions) {
+    ASSIGN_OR_RETURN(counters.emplace_back(), NextSequenceOf(position.shard, *node.state));
   }
   counters.push_back(steps);
   RETURN_IF_ERROR(ReplaceFile(node.data->path(), kRecoveryIdsFile,
@@ -86,18 +87,22 @@ absl::StatusOr<UnreadableShards> AdvanceAllShards(const StoppedNode& node,
                                                   const std::string& new_cluster, uint32_t steps) {
   ASSIGN_OR_RETURN(const std::vector<uint64_t> before,
                    CountersBeforeAdvance(node, new_cluster, steps));
+  const LogTime last_command = std::ranges::max(node.positions, {}, &CopyPosition::time).time;
+  const IdClock clock = {
+      .now = absl::Now(),
+      .source = absl::FromUnixMicros(static_cast<int64_t>(last_command.micros()))};
   UnreadableShards unreadable;
   for (const CopyPosition& position : node.positions) {
     const ShardId shard = position.shard;
     ASSIGN_OR_RETURN(const uint64_t now, NextSequenceOf(shard, *node.state));
-    const uint64_t was = before[shard.value()];
-    const uint64_t done = now > was ? (now - was) / kRestoreStep : 0;
-    if (done >= steps || MutantIs(Mutant::kRecoveryKeepsIds)) continue;
+    const bool has_advanced = now >= before[shard.value()] + steps * kRestoreStep;
+    if (has_advanced || MutantIs(Mutant::kRecoveryKeepsIds)) continue;
     const ShardAdvance advance = {.shard = shard,
                                   .shards = node.identity().cluster.shards,
                                   .self = node.replica(),
-                                  .steps = steps - done,
-                                  .former_cluster_id = node.identity().cluster.cluster_id};
+                                  .steps = steps,
+                                  .former_cluster_id = node.identity().cluster.cluster_id,
+                                  .clock = clock};
     const absl::StatusOr<AdvanceResult> result = AdvanceShard(advance, node.stores());
     if (result.ok() && !result->damage.ok()) unreadable[shard] = *result;
     const absl::Status& status = result.status();

@@ -8,7 +8,7 @@
 //   ─▶ identity.json is of the new cluster
 //
 // After a crash it is run again, and `serve` refuses the directory until then. The counters show
-// which shards have advanced. A second advance would take the ids of the next --generation.
+// which shards have advanced. A second advance would take the ids of a later recovery.
 //
 // Thread-safety: a function without state.
 
@@ -38,7 +38,8 @@ absl::Status CheckWholeRecovery(const StoppedNode& node);
 
 enum class Fencing : uint8_t { kNo, kYes };
 
-// Ids and tokens advance by `steps` × 2^32. The fence is stored first, so it survives a crash.
+// Ids and tokens advance by `steps` × 2^32, and by the clock (id_clock.h). The fence is stored
+// first, so it survives a crash.
 // Errors: those of the steps above. REQUIRES: CheckWholeRecovery, and IsStandbyNode for a fence.
 absl::StatusOr<UnreadableShards> RecoverWholeNode(StoppedNode* node, uint32_t steps,
                                                   Fencing fencing);

@@ -132,12 +132,6 @@ bool IsAtOldAddress(const ServeConfig& config, const Identity& identity) {
 
 }  // namespace
 
-bool IsDrillOfStandby(const ServeConfig& config, const Identity& identity) {
-  return !identity.former_cluster_id.empty() &&
-         identity.fenced_cluster_id != identity.former_cluster_id &&
-         !IsAtOldAddress(config, identity) && IsForLoopback(ListenAddress(config, identity));
-}
-
 absl::Status RequestStartCheck(const DataDir& data, const MembersView& members) {
   RETURN_IF_ERROR(RemoveRecoveryFiles(absl::StrCat(data.path(), "/", kRivalFile)));
   return ReplaceFile(data.path(), kFormerClusterFile,
@@ -172,8 +166,8 @@ absl::Status CheckRecoveredStart(const ServeConfig& config, StopReasons* reasons
   const std::string listen = ListenAddress(config, identity);
   const bool is_at_old_address = IsAtOldAddress(config, identity);
   const bool is_fencing = identity.fenced_cluster_id == former_id;
-  // A drill.
-  if (!is_fencing && !is_at_old_address && IsForLoopback(listen)) return absl::OkStatus();
+  // No client of the old cluster can reach this drill.
+  if (data->has_drill_mark && !is_at_old_address && IsForLoopback(listen)) return absl::OkStatus();
   if (!is_fencing && is_at_old_address && identity.former_cluster_id == former_id) {
     return RefuseRecoveredStart(
         "the old cluster is not fenced, and would serve the same jobs if it returned",

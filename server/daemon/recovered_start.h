@@ -28,10 +28,6 @@ namespace holdfast {
 absl::Status RequestStartCheck(const DataDir& data, const MembersView& members);
 absl::Status CancelStartCheck(const DataDir& data);
 
-// Whether this is the start of a standby's copy that was recovered without a fence, on a loopback
-// address that was not the standby's.
-bool IsDrillOfStandby(const ServeConfig& config, const Identity& identity);
-
 // Returns at once unless the check was requested. Otherwise it takes at least 1 s, and leaves
 // data->early_port open. Errors: FAILED_PRECONDITION if two clusters could serve the same jobs;
 // CANCELLED; UNAVAILABLE if it cannot listen.

@@ -250,6 +250,7 @@ std::vector<std::string> NodeWarnings(const std::vector<InitialNode>& edited,
     warnings.push_back(rebuilt);
   if (std::string lent = member.data.ballast->Warning(); !lent.empty()) warnings.push_back(lent);
   if (std::string why = RefusalWarning(*member.data.dir); !why.empty()) warnings.push_back(why);
+  if (std::string drill = DrillWarning(member.data); !drill.empty()) warnings.push_back(drill);
   for (std::string& text : member.inviter->Warnings()) warnings.push_back(std::move(text));
   if (!ports.empty()) {
     if (std::string text = member.bootstrap->Warning(); !text.empty()) warnings.push_back(text);

@@ -18,6 +18,7 @@
 #include "server/cluster/peers/missing_disk.h"
 #include "server/config/address.h"
 #include "server/daemon/cluster_entry.h"
+#include "server/daemon/drill_mark.h"
 #include "server/daemon/fence_mark.h"
 #include "server/daemon/listed_addresses.h"
 #include "server/daemon/port_addresses.h"
@@ -162,7 +163,7 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
   if (!data->dir->identity().has_cluster()) {
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, data));
   }
-  if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*data->dir));
+  if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*restored, *data->dir));
   data->is_restored_founder = restored.has_value();
   return KnownMembers(*data->dir);
 }
@@ -220,6 +221,7 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
     spdlog::warn("{}", text);
   // Again, because a node that has just joined may have learned its address.
   RETURN_IF_ERROR(ChoosePortAddresses(config, reasons, data));
+  ASSIGN_OR_RETURN(data->has_drill_mark, HasDrillMark(*data->dir));
   RETURN_IF_ERROR(CheckRecoveredStart(config, reasons, data));
   return AdoptSafeguards(config, *(*membership)->Get(), data);
 }

@@ -109,6 +109,7 @@ struct ServedData {
   bool founds_cluster = false;  // this start made the cluster, alone or with others
   // This start found the restored data of one of several founders.
   bool is_restored_founder = false;
+  bool has_drill_mark = false;               // drill_mark.h
   std::optional<uint32_t> replicas_at_join;  // the cluster's setting, if this start joined it
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<Ballast> ballast;

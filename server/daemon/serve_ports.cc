@@ -99,7 +99,7 @@ absl::Status StartServices(const ServeConfig& config, const PortCallbacks& ports
         services->member.engine->options().cluster_id));
     services->outboxes.back()->Start();
   }
-  ASSIGN_OR_RETURN(PushAllowList push_allowed, PushAllowListOf(config, services->member));
+  ASSIGN_OR_RETURN(PushAllowList push_allowed, PushAllowList::Parse(config.push_allow));
   services->push_service =
       MakePushService(services->member.metered.get(), std::move(push_allowed),
                       [services](const std::string& queue, std::function<void(WorkerFacts)> done) {

@@ -23,7 +23,7 @@
 #include "server/config/address.h"
 #include "server/config/push_allow.h"
 #include "server/config/push_proxy.h"
-#include "server/daemon/recovered_start.h"
+#include "server/daemon/drill_mark.h"
 #include "server/net/http_client/push_trust.h"
 #include "server/net/http_client/push_url.h"
 #include "server/net/tls/pem.h"
@@ -102,12 +102,6 @@ std::string OwnPushBaseUrl(const std::string& grpc_address, const HttpServer* ht
   return (mode == TlsMode::kRequire || mode == TlsMode::kPrefer ? "https://" : "http://") + address;
 }
 
-bool HoldsBackPushes(const ServeConfig& config, const ServedMember& member) {
-  return config.push_allow.empty() && !member.has_others() &&
-         (member.data.security->stance().is_drill ||
-          IsDrillOfStandby(config, member.data.dir->identity()));
-}
-
 }  // namespace
 
 absl::StatusOr<std::optional<PushProxy>> ProxyOf(const ServeConfig& config) {
@@ -135,9 +129,11 @@ absl::Status CheckPushFiles(const ServeConfig& config) {
   return ReadPushRoots(config).status();
 }
 
-absl::StatusOr<PushAllowList> PushAllowListOf(const ServeConfig& config,
-                                              const ServedMember& member) {
-  return PushAllowList::Parse(HoldsBackPushes(config, member) ? "none" : config.push_allow);
+std::string DrillWarning(const ServedData& data) {
+  if (data.has_drill_mark) return DrillMarkWarning(*data.dir);
+  if (!data.security->stance().is_drill) return "";
+  return "this node runs as a drill, so it pushes no jobs. If it replaces the old cluster, start "
+         "it with that cluster's settings for tokens and TLS";
 }
 
 absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
@@ -149,11 +145,7 @@ absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
           std::clamp(services->process.descriptors.connections_max / 2, 1u,
                      static_cast<uint32_t>(services->process.memory.push_connections)),
       .make_names = [] { return std::make_unique<DnsResolver>(); }};
-  ASSIGN_OR_RETURN(options.allowed, PushAllowListOf(config, services->member));
-  if (HoldsBackPushes(config, services->member)) {
-    spdlog::warn(
-        "this start is a drill, so it sends no pushes. To send them, add --push-allow public");
-  }
+  ASSIGN_OR_RETURN(options.allowed, PushAllowList::Parse(config.push_allow));
   ASSIGN_OR_RETURN(options.more_roots, ReadPushRoots(config));
   ASSIGN_OR_RETURN(options.proxy, ProxyOf(config));
   WarnOfVisibleProxyPassword(config);
@@ -174,14 +166,19 @@ void StartPushers(const ServeConfig& config, const std::string& grpc_address,
   services->push_sender->SetBaseUrl(config.push_base_url.empty()
                                         ? OwnPushBaseUrl(grpc_address, http, *services->process.tls)
                                         : config.push_base_url);
+  if (const std::string drill = DrillWarning(services->data); !drill.empty()) {
+    return spdlog::warn("{}", drill);
+  }
   for (const std::unique_ptr<Pusher>& pusher : services->pushers) pusher->Start();
 }
 
 std::vector<PushSnapshot> SnapshotsOfPushers(const ServedServices& services) {
   std::vector<PushSnapshot> snapshots;
   snapshots.reserve(services.pushers.size());
-  for (const std::unique_ptr<Pusher>& pusher : services.pushers)
-    snapshots.push_back(pusher->Snapshot());
+  const bool is_drill = !DrillWarning(services.data).empty();
+  for (const std::unique_ptr<Pusher>& pusher : services.pushers) {
+    snapshots.emplace_back(pusher->Snapshot()).is_drill = is_drill;
+  }
   return snapshots;
 }
 

@@ -11,7 +11,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/config/push_allow.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_parts.h"
 #include "server/net/http_client/push_proxy.h"
@@ -25,10 +24,9 @@ absl::StatusOr<std::optional<PushProxy>> ProxyOf(const ServeConfig& config);
 // Checks --push-ca and the proxy's settings. NodeTls checks the client certificate.
 absl::Status CheckPushFiles(const ServeConfig& config);
 
-// Where the node may push. A drill would deliver production's jobs again, so its default is none.
-// Errors: those of PushAllowList::Parse.
-absl::StatusOr<PushAllowList> PushAllowListOf(const ServeConfig& config,
-                                              const ServedMember& member);
+// Empty unless this start is a drill: its directory has the mark, or it has dropped its cluster's
+// safeguards as only a drill may. StartPushers then starts none.
+std::string DrillWarning(const ServedData& data);
 
 // REQUIRES: the engine runs.
 absl::Status MakePushers(const ServeConfig& config, ServedServices* services);

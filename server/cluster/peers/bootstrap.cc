@@ -9,8 +9,10 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "base/check.h"
 #include "base/grpc_deadline.h"
 #include "base/printable.h"
@@ -35,6 +37,7 @@ constexpr absl::Duration kAnswerWithin = absl::Seconds(1);
 constexpr absl::Duration kLaterNodeAnswersWithin = absl::Seconds(2);
 constexpr absl::Duration kWarnOfInvitationFor = absl::Seconds(5);
 constexpr uint64_t kRoundsPerLaterNodes = 25;
+constexpr size_t kRandomDigitsOfDatedId = 20;  // of 32
 
 using Descriptions = std::map<NodeId, DescribeResponse>;
 
@@ -243,10 +246,24 @@ absl::StatusOr<InitialCluster> FoundCluster(const BootstrapOptions& options, con
     const DiskId disk = answer == answers.end() ? self.disk : DiskId(answer->second.disk_id());
     members.push_back({.node = NodeId(node.node), .disk = disk, .address = node.address});
   }
-  return MakeCluster(self.cluster.shards, std::move(members), level);
+  ASSIGN_OR_RETURN(InitialCluster cluster,
+                   MakeCluster(self.cluster.shards, std::move(members), level));
+  if (options.dates_id) {
+    cluster.cluster_id.resize(kRandomDigitsOfDatedId);
+    absl::StrAppend(&cluster.cluster_id,
+                    absl::Hex(absl::ToUnixMillis(absl::Now()), absl::kZeroPad12));
+  }
+  return cluster;
 }
 
 }  // namespace
+
+absl::Time FoundingTimeIn(const std::string& cluster_id) {
+  int64_t millis = 0;
+  const size_t start = std::min(kRandomDigitsOfDatedId, cluster_id.size());
+  if (!absl::SimpleHexAtoi(cluster_id.substr(start), &millis)) return absl::UnixEpoch();
+  return absl::FromUnixMillis(millis);
+}
 
 BootstrapService::BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
                                    JoinFn join, const std::string& origin,

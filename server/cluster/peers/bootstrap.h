@@ -105,6 +105,7 @@ struct BootstrapOptions {
   // What else must be the same on all, such as the backup that they were restored from.
   std::string origin = {};
   FeatureLevel level_max = kNewestLevel;  // of the cluster; the same on all
+  bool dates_id = false;                  // the cluster's id ends with the time, for FoundingTimeIn
   // HOST:PORT of nodes that may have been added later. If one of them runs, a cluster exists.
   std::vector<std::string> later_nodes = {};
   // How long the node listens for a cluster that expects it, before it helps to found one.
@@ -122,6 +123,9 @@ struct BootstrapOptions {
 // address leads to another node.
 // REQUIRES: !data->identity().has_cluster().
 absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data);
+
+// When the cluster was made, by its maker's wall clock. REQUIRES: it was made with `dates_id`.
+absl::Time FoundingTimeIn(const std::string& cluster_id);
 
 // For a node that is a cluster by itself, as after a restore. Blocks until all other nodes of
 // `options` run without a cluster, so that two clusters never serve at these addresses. Errors:

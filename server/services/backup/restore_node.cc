@@ -6,6 +6,7 @@
 #include <array>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
 #include "base/errno_status.h"
 #include "base/private_files.h"
 #include "base/status_macros.h"
@@ -121,7 +123,9 @@ absl::StatusOr<Identity> DrawIdentity(const std::string& folder, const NodeResto
   } else {
     RestoredFounder founder = {.shards = header.shards(),
                                .level = level,
-                               .origin = RestoredOrigin(options, header, table)};
+                               .origin = RestoredOrigin(options, header, table),
+                               .steps = options.generation,
+                               .backup_micros = static_cast<uint64_t>(header.start_time_micros())};
     for (const auto& [node, placed] : options.founders) founder.nodes.push_back(node);
     RETURN_IF_ERROR(WriteRestoredFounder(founder, folder));
   }
@@ -146,13 +150,20 @@ absl::StatusOr<RestoredNode> RestoreState(const NodeRestoreOptions& options,
                    OpenRocksDbStateStore({.directory = options.data_dir + "/state"}));
   raft::Configuration alone;
   alone.voters = {ReplicaOf(identity.node, identity.disk)};
+  // Founders must agree on the time, so they read the clock at their first start.
+  std::optional<IdClock> clock;
+  if (options.founders.empty()) {
+    clock = IdClock{.now = absl::Now(),
+                    .source = absl::FromUnixMicros(reader->header().start_time_micros())};
+  }
   // A shard without a configuration cannot start, so a founder's must get theirs first.
   StateRestorer restorer(
       {.shards = identity.cluster.shards,
        .advance = options.generation * kRestoreStep,
        .configuration = options.founders.empty() ? raft::EncodeConfiguration(alone) : "",
        .pushes = options.pushes,
-       .former_cluster_id = reader->header().cluster_id()},
+       .former_cluster_id = reader->header().cluster_id(),
+       .clock = clock},
       store.get());
   std::vector<ShardId> shards = FirstShards(identity.cluster.shards);
   std::erase_if(shards, [&](ShardId shard) {

@@ -28,7 +28,7 @@ namespace holdfast {
 struct NodeRestoreOptions {
   std::string data_dir;
   NodeId node = NodeId(1);
-  uint32_t generation = 1;  // ids and tokens advance by this times 2^32; [1, 1000]
+  uint32_t generation = 1;  // steps of 2^32 ids, besides the skip of id_clock.h; [1, 1000]
   RestoredPushes pushes = RestoredPushes::kPause;
   // The first nodes of the new cluster, with `node` among them. Empty: it begins alone.
   std::map<NodeId, PlacedNode> founders = {};

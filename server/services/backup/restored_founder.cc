@@ -16,10 +16,11 @@
 #include "base/status_macros.h"
 #include "replication/node/group.h"
 #include "replication/raft/configuration.h"
+#include "server/cluster/peers/bootstrap.h"
 #include "server/cluster/placement/placement_codec.h"
 #include "server/engine/codec/row_codec.h"
-#include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
+#include "server/services/backup/shard_advance.h"
 #include "server/services/backup/store_pin.h"
 #include "storage/posix_file_system.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
@@ -54,7 +55,7 @@ std::string RestoredReplicasOf(ShardId shard, const PlacementTable& table,
   return raft::EncodeConfiguration(configuration);
 }
 
-absl::Status NameRestoredReplicas(const DataDir& data) {
+absl::Status FinishRestoredShards(const RestoredFounder& founder, const DataDir& data) {
   const InitialCluster& cluster = data.identity().cluster;
   ASSIGN_OR_RETURN(const std::string stored, data.ReadPlacement());
   PlacementTable table;
@@ -66,14 +67,22 @@ absl::Status NameRestoredReplicas(const DataDir& data) {
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<StateStore> store,
                    OpenRocksDbStateStore({.directory = data.state_path()}));
-  StateBatch batch;
-  for (const ShardId shard : FirstShards(cluster.shards)) {
-    ASSIGN_OR_RETURN(std::optional<AppliedRow> applied, ReadApplied(*store->Snapshot(), shard));
-    if (!applied.has_value()) continue;
-    applied->configuration = RestoredReplicasOf(shard, table, cluster);
-    batch.Put(Table::kMeta, AppliedKey(shard), EncodeAppliedRow(*applied));
+  ShardAdvance advance = {.shards = cluster.shards, .steps = founder.steps};
+  if (founder.steps > 0) {
+    advance.clock =
+        IdClock{.now = FoundingTimeIn(cluster.cluster_id),
+                .source = absl::FromUnixMicros(static_cast<int64_t>(founder.backup_micros))};
   }
-  return batch.empty() ? absl::OkStatus() : store->Flush(batch);
+  for (const ShardId shard : FirstShards(cluster.shards)) {
+    ASSIGN_OR_RETURN(const std::optional<AppliedRow> applied,
+                     ReadApplied(*store->Snapshot(), shard));
+    // A shard that has its replicas has advanced, too.
+    if (!applied.has_value() || !applied->configuration.empty()) continue;
+    advance.shard = shard;
+    RETURN_IF_ERROR(
+        FinishRestoredShard(advance, RestoredReplicasOf(shard, table, cluster), store.get()));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -81,7 +90,9 @@ absl::Status NameRestoredReplicas(const DataDir& data) {
 std::string EncodeRestoredFounder(const RestoredFounder& founder) {
   nlohmann::json fields = {{"shards", founder.shards},
                            {"feature_level", founder.level.value()},
-                           {"origin", founder.origin}};
+                           {"origin", founder.origin},
+                           {"steps", founder.steps},
+                           {"backup_micros", founder.backup_micros}};
   for (const NodeId node : founder.nodes) fields["nodes"].push_back(node.value());
   return fields.dump(2) + "\n";
 }
@@ -109,6 +120,11 @@ std::optional<RestoredFounder> DecodeRestoredFounder(std::string_view text) {
   RestoredFounder founder = {.shards = shards.get<uint32_t>(),
                              .level = FeatureLevel(level.get<uint32_t>()),
                              .origin = origin.get<std::string>()};
+  if (fields.contains("steps")) {
+    if (!is_small(field("steps")) || !is_number(field("backup_micros"))) return std::nullopt;
+    founder.steps = field("steps").get<uint32_t>();
+    founder.backup_micros = field("backup_micros").get<uint64_t>();
+  }
   for (const nlohmann::json& node : nodes) founder.nodes.emplace_back(node.get<uint64_t>());
   if (founder.nodes.empty() || founder.level < kFirstLevel) return std::nullopt;
   return founder;
@@ -141,8 +157,8 @@ absl::StatusOr<std::optional<RestoredFounder>> ReadRestoredFounder(const ServeCo
   return founder;
 }
 
-absl::Status FinishRestoredFounder(const DataDir& data) {
-  RETURN_IF_ERROR(NameRestoredReplicas(data));
+absl::Status FinishRestoredFounder(const RestoredFounder& founder, const DataDir& data) {
+  RETURN_IF_ERROR(FinishRestoredShards(founder, data));
   RETURN_IF_ERROR(PosixFileSystem().Remove(absl::StrCat(data.path(), "/", kRestoredFile)));
   return PosixFileSystem().SyncDirectory(data.path());
 }

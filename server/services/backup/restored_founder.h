@@ -7,6 +7,9 @@
 // found it only if all have the same origin. A disk that is restored again later is another disk,
 // and the cluster refuses it.
 //
+// Nor can the restores agree on a time for id_clock.h. So the new cluster's id carries one, by
+// which each node advances its shards as it names their replicas.
+//
 // Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_RESTORED_FOUNDER_H_
@@ -35,6 +38,8 @@ struct RestoredFounder {
   FeatureLevel level = kFirstLevel;
   // For people. Equal on two nodes only if they have restored the same backup in the same way.
   std::string origin = {};
+  uint32_t steps = 0;  // by which the restore has advanced the ids. 0: it knew no id_clock.h
+  uint64_t backup_micros = 0;  // since the Unix epoch
 
   bool operator==(const RestoredFounder&) const = default;
 };
@@ -50,9 +55,10 @@ absl::Status WriteRestoredFounder(const RestoredFounder& founder, const std::str
 // `config` names other nodes or another number of shards; DATA_LOSS; those of base/errno_status.h.
 absl::StatusOr<std::optional<RestoredFounder>> ReadRestoredFounder(const ServeConfig& config);
 
-// Names the replicas of each restored shard, and removes the file. Safe to interrupt and repeat.
-// Errors: those of the state store. REQUIRES: `data` has its cluster, and its stores are not open.
-absl::Status FinishRestoredFounder(const DataDir& data);
+// Advances each restored shard, names its replicas, and removes the file. Safe to interrupt and
+// repeat. Errors: those of FinishRestoredShard.
+// REQUIRES: `data` has its cluster, and its stores are not open.
+absl::Status FinishRestoredFounder(const RestoredFounder& founder, const DataDir& data);
 
 }  // namespace holdfast
 

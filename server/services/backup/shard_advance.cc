@@ -42,6 +42,8 @@ class ShardEdit {
   // Also stores the counters, drops the old cluster's rows, and restarts the log. `next_sequence`:
   // the counter of ids before its advance.
   absl::Status FlushAdvanced(GlobalsRow globals, uint64_t next_sequence, LogStore* log);
+  // Also stores the counters and the replicas.
+  absl::Status FlushNamed(const GlobalsRow& globals, std::string configuration);
 
  private:
   using RowVisit = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
@@ -212,6 +214,15 @@ absl::Status ShardEdit::FlushAdvanced(GlobalsRow globals, uint64_t next_sequence
   return BeginRecoveredLog(shard_, applied_, log);
 }
 
+absl::Status ShardEdit::FlushNamed(const GlobalsRow& globals, std::string configuration) {
+  applied_.configuration = std::move(configuration);
+  batch_.Put(Table::kMeta, SmallRowKeyBytes(shard_, GlobalsKey()), EncodeSmallRow(globals));
+  Machine machine({.shard = shard_, .shards = advance_.shards});
+  return Write(&machine, [&](const SmallRowKey& key, const SmallRow& row) {
+    machine.Restore(key, std::holds_alternative<GlobalsKey>(key) ? SmallRow(globals) : row);
+  });
+}
+
 absl::StatusOr<AdvanceResult> RaiseEveryToken(const ShardAdvance& advance, LeaseToken floor,
                                               StateStore* state) {
   for (KeyRange rest = ShardRange(advance.shard);;) {
@@ -225,6 +236,20 @@ absl::StatusOr<AdvanceResult> RaiseEveryToken(const ShardAdvance& advance, Lease
   }
 }
 
+absl::StatusOr<AdvanceResult> RaiseTokensTo(LeaseToken floor, const ShardAdvance& advance,
+                                            GlobalsRow* globals, StateStore* state) {
+  if (FeatureLevel(globals->machine_version) < kLevelOfTokenFloors &&
+      !MutantIs(Mutant::kFloorAtOldLevel)) {
+    return RaiseEveryToken(advance, floor, state);
+  }
+  globals->token_floor = floor;
+  return AdvanceResult();
+}
+
+uint64_t ClockSkipOf(const ShardAdvance& advance, uint64_t next_sequence) {
+  return advance.clock.has_value() ? SkipByClock(*advance.clock, next_sequence, advance.shards) : 0;
+}
+
 }  // namespace
 
 absl::StatusOr<uint64_t> NextSequenceOf(ShardId shard, const StateStore& state) {
@@ -235,21 +260,16 @@ absl::StatusOr<uint64_t> NextSequenceOf(ShardId shard, const StateStore& state) 
 
 absl::StatusOr<AdvanceResult> AdvanceShard(const ShardAdvance& advance,
                                            const RecoveryStores& node) {
-  const uint64_t skipped = advance.steps * kRestoreStep;
   ASSIGN_OR_RETURN(GlobalsRow globals,
                    StoredRow<GlobalsRow>(*node.state->Snapshot(), advance.shard, GlobalsKey()));
+  const uint64_t skipped =
+      advance.steps * kRestoreStep + ClockSkipOf(advance, globals.next_sequence);
   ASSIGN_OR_RETURN(globals, AdvancedCounters(globals, advance.shard, advance.shards,
                                              RowVersions::kAdvance, skipped));
   const LeaseToken floor = MutantIs(Mutant::kFloorForgetsRestores)
                                ? LeaseToken(globals.token_floor.value() + skipped)
-                               : TokenFloorAt(globals.next_sequence);
-  AdvanceResult result;
-  if (FeatureLevel(globals.machine_version) >= kLevelOfTokenFloors ||
-      MutantIs(Mutant::kFloorAtOldLevel)) {
-    globals.token_floor = floor;
-  } else {
-    ASSIGN_OR_RETURN(result, RaiseEveryToken(advance, floor, node.state));
-  }
+                               : TokenFloorAt(globals.next_sequence, advance.clock);
+  ASSIGN_OR_RETURN(AdvanceResult result, RaiseTokensTo(floor, advance, &globals, node.state));
   ASSIGN_OR_RETURN(ShardEdit edit, ShardEdit::Begin(advance, node.state));
   if (const absl::Status ended = edit.EndLeases(floor, globals.now); !ended.ok()) {
     if (!absl::IsDataLoss(ended)) return ended;
@@ -258,6 +278,23 @@ absl::StatusOr<AdvanceResult> AdvanceShard(const ShardAdvance& advance,
   }
   RETURN_IF_ERROR(edit.FlushAdvanced(globals, globals.next_sequence - skipped, node.log));
   return result;
+}
+
+absl::Status FinishRestoredShard(const ShardAdvance& advance, std::string configuration,
+                                 StateStore* state) {
+  ASSIGN_OR_RETURN(GlobalsRow globals,
+                   StoredRow<GlobalsRow>(*state->Snapshot(), advance.shard, GlobalsKey()));
+  if (advance.clock.has_value()) {
+    const uint64_t skipped =
+        ClockSkipOf(advance, globals.next_sequence - advance.steps * kRestoreStep);
+    ASSIGN_OR_RETURN(globals, AdvancedCounters(globals, advance.shard, advance.shards,
+                                               RowVersions::kStay, skipped));
+    const LeaseToken floor = TokenFloorAt(globals.next_sequence, advance.clock);
+    ASSIGN_OR_RETURN(const AdvanceResult result, RaiseTokensTo(floor, advance, &globals, state));
+    RETURN_IF_ERROR(result.damage);
+  }
+  ASSIGN_OR_RETURN(ShardEdit edit, ShardEdit::Begin(advance, state));
+  return edit.FlushNamed(globals, std::move(configuration));
 }
 
 }  // namespace holdfast

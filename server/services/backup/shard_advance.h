@@ -14,11 +14,13 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_ADVANCE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "server/services/backup/id_clock.h"
 #include "server/services/backup/replica_copy.h"
 #include "storage/state_store.h"
 
@@ -28,9 +30,10 @@ struct ShardAdvance {
   ShardId shard = {};
   uint32_t shards = 0;
   ReplicaId self = {};
-  uint64_t steps = 1;                  // of kRestoreStep
-  uint64_t jobs_per_flush = 250'000;   // below kLevelOfTokenFloors
-  std::string former_cluster_id = {};  // empty if the cluster keeps its id
+  uint64_t steps = 1;                           // of kRestoreStep
+  uint64_t jobs_per_flush = 250'000;            // below kLevelOfTokenFloors
+  std::string former_cluster_id = {};           // empty if the cluster keeps its id
+  std::optional<IdClock> clock = std::nullopt;  // its skip is added to the steps
 };
 
 // One bad sector must not cost the last copy of all other jobs, so the ids advance despite damage.
@@ -47,6 +50,12 @@ absl::StatusOr<uint64_t> NextSequenceOf(ShardId shard, const StateStore& state);
 // Errors: OUT_OF_RANGE if the ids would run out; DATA_LOSS if a row that every start reads is
 // damaged; those of the stores. REQUIRES: GoOnAlone has ended.
 absl::StatusOr<AdvanceResult> AdvanceShard(const ShardAdvance& advance, const RecoveryStores& node);
+
+// For a founder's shard, which its restore has advanced by the steps (restored_founder.h). Adds the
+// clock's skip, and names the replicas in the same flush. All founders get the same rows.
+// Errors: as above.
+absl::Status FinishRestoredShard(const ShardAdvance& advance, std::string configuration,
+                                 StateStore* state);
 
 }  // namespace holdfast
 

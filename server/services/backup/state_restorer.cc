@@ -52,7 +52,8 @@ absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, u
   if (globals.next_sequence >= end || end - globals.next_sequence < advance + kRestoreStep) {
     return absl::OutOfRangeError(absl::StrCat(
         "shard ", shard.value(), " cannot skip ", advance,
-        " job ids, because ids must stay below 2^53. Restore with --queue, which gives new ids"));
+        " job ids, because ids must stay below 2^53. Check this machine's clock, or restore with "
+        "--queue, which gives new ids"));
   }
   globals.next_sequence += advance;
   globals.next_session += advance;
@@ -62,7 +63,8 @@ absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, u
   return globals;
 }
 
-LeaseToken TokenFloorAt(uint64_t next_sequence) {
+LeaseToken TokenFloorAt(uint64_t next_sequence, const std::optional<IdClock>& clock) {
+  if (clock.has_value()) return LeaseToken(next_sequence);
   const uint64_t grain = MutantIs(Mutant::kFloorInWholeSteps) ? kRestoreStep : kTokenFloorGrain;
   return LeaseToken(next_sequence - next_sequence % grain);
 }
@@ -106,10 +108,10 @@ absl::Status StateRestorer::OnQueue(const QueueRecord& queue) {
 }
 
 absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord*) {
-  LeaseToken token(job.token.value() + advance_);
+  LeaseToken token(job.token.value() + Advance());
   // A recovery may have given this job tokens above a floor, before or after the backup.
   if (!MutantIs(Mutant::kRestoreIgnoresFloor)) {
-    token = std::max(token, TokenFloorAt(globals_.next_sequence + advance_));
+    token = std::max(token, TokenFloorAt(globals_.next_sequence + Advance(), options_.clock));
   }
   Job restored = renewer_.SetToken(job, token);
   if (job.state == JobState::kReserved) {
@@ -165,6 +167,11 @@ absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::s
   return staging_->Add(table, key, value);
 }
 
+uint64_t StateRestorer::Advance() const {
+  if (!options_.clock.has_value()) return advance_;
+  return advance_ + SkipByClock(*options_.clock, globals_.next_sequence, options_.shards);
+}
+
 void StateRestorer::PauseIfPushing(QueueRecord* queue) {
   if (options_.pushes != RestoredPushes::kPause || !PushesToUrls(*queue) ||
       queue->paused_until == LogTime::Never()) {
@@ -184,7 +191,7 @@ absl::Status StateRestorer::EndShard() {
       DrawFormerClusterRow(options_.former_cluster_id, renewer_.queues(),
                            JobId(globals_.next_sequence * options_.shards), &globals_);
   ASSIGN_OR_RETURN(globals_,
-                   AdvancedCounters(globals_, shard_, options_.shards, versions, advance_));
+                   AdvancedCounters(globals_, shard_, options_.shards, versions, Advance()));
   globals_.token_floor = LeaseToken();
   for (auto& [id, queue] : renewer_.queues()) PauseIfPushing(&queue);
   StateBatch changes = renewer_.TakeChanges();

@@ -40,14 +40,12 @@
 #include "queue/model/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/id_clock.h"
 #include "server/services/backup/job_renewer.h"
 #include "server/services/backup/restored_push.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
-
-// More ids than a shard, and more tokens than a job, can have used since the backup.
-inline constexpr uint64_t kRestoreStep = uint64_t{1} << 32;
 
 // The term in which a restored shard continues.
 Term RestoredTerm(Term in_backup);
@@ -59,7 +57,8 @@ absl::StatusOr<GlobalsRow> AdvancedCounters(GlobalsRow globals, ShardId shard, u
 
 // Above every token that the shard can have issued before its id counter advanced to this value.
 // Ids and tokens have always advanced together, so no job has to be read (ADR 45).
-LeaseToken TokenFloorAt(uint64_t next_sequence);
+// With a clock it is not rounded, or two restores within a minute could get the same floor.
+LeaseToken TokenFloorAt(uint64_t next_sequence, const std::optional<IdClock>& clock);
 
 // The row that lets the jobs before `end` keep their webhook-id (former_clusters.h), with a version
 // from `globals`. nullopt without a push queue or a `cluster_id`.
@@ -85,7 +84,8 @@ class StateRestorer final : public BackupVisitor {
     // If not 0, it replaces `advance` by kRestoreStep for each generation from the source's to
     // this.
     uint32_t generation = 0;
-    std::string former_cluster_id = {};  // empty if the cluster keeps its id
+    std::string former_cluster_id = {};           // empty if the cluster keeps its id
+    std::optional<IdClock> clock = std::nullopt;  // its skip is added to `advance`
   };
   StateRestorer(Options options, StateStore* store) : options_(std::move(options)), store_(store) {}
 
@@ -102,6 +102,8 @@ class StateRestorer final : public BackupVisitor {
   const std::vector<std::string>& paused_queues() const { return paused_queues_; }
 
  private:
+  // REQUIRES: `globals_` is as the backup has it.
+  uint64_t Advance() const;
   void PauseIfPushing(QueueRecord* queue);
 
   const Options options_;
@@ -111,7 +113,7 @@ class StateRestorer final : public BackupVisitor {
 
   // Of the current shard. Staged rows must come in order, so the others wait in `renewer_`.
   ShardId shard_;
-  uint64_t advance_ = 0;
+  uint64_t advance_ = 0;  // without the clock's skip
   AppliedRow applied_;
   std::unique_ptr<StateStaging> staging_;
   GlobalsRow globals_;

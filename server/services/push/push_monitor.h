@@ -59,6 +59,7 @@ struct PushSnapshot {
   // In order of (queue, name). Empty unless this node leads the shard.
   std::vector<SubscriberView> subscribers = {};
   std::vector<PushQueueView> queues = {};  // likewise, but in order of their ids
+  bool is_drill = false;                   // the node has started no pusher
 };
 
 }  // namespace holdfast

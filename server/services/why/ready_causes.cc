@@ -505,6 +505,12 @@ void AddCausesOfFullGroups(const WaitFacts& facts, std::vector<WaitCause>* cause
 }
 
 void AddCausesOfSubscribers(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  if (facts.workers.is_drill && facts.queue.has_value() && facts.queue->push != nullptr) {
+    causes->push_back({.kind = WaitKind::kHeld,
+                       .message = "the cluster runs as a drill, so it pushes no jobs (see holdfast "
+                                  "cluster status)",
+                       .needs_action = true});
+  }
   for (const SubscriberWait& subscriber : facts.workers.subscribers) {
     causes->push_back(CauseOfSubscriber(subscriber, facts));
   }

@@ -115,6 +115,7 @@ struct WorkerFacts {
   // The active worker with the most handlers that have outlasted their leases, and their number.
   std::string lingering_address = {};
   uint32_t lingering_handlers = 0;
+  bool is_drill = false;  // a node pushes no jobs
 };
 
 struct GroupFacts {

@@ -61,6 +61,7 @@ void FillCompleteWaits(std::span<const CompleteWait> waits, manage::v1::NodeWait
 void FillSubscriberWaits(std::span<const PushSnapshot> shards, const std::string& queue,
                          manage::v1::NodeWaits* out) {
   for (const PushSnapshot& shard : shards) {
+    out->set_drill(shard.is_drill);
     for (const PushQueueView& view : shard.queues) {
       if (view.name == queue) out->set_unmatched_jobs(view.unmatched);
     }
@@ -148,6 +149,7 @@ void MergeNodeWaits(const manage::v1::NodeWaits& waits, WorkerFacts* facts) {
                             .reason = each.reason()});
   }
   facts->unmatched_jobs += waits.unmatched_jobs();
+  facts->is_drill |= waits.drill();
 }
 
 }  // namespace holdfast

@@ -1,0 +1,28 @@
+// A whole restore or recovery cannot know of an earlier one whose cluster is lost. So it lets the
+// wall clock choose its ids and tokens: the later it happens, the higher they are (ADR 45).
+//
+// Thread-safety: values, and functions without state.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_ID_CLOCK_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_ID_CLOCK_H_
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+
+namespace holdfast {
+
+// More ids than a shard, and more tokens than a job, can have used since the backup.
+inline constexpr uint64_t kRestoreStep = uint64_t{1} << 32;
+
+struct IdClock {
+  absl::Time now = {};
+  absl::Time source = {};  // of the backup, or of the disk's last command. Before 2025: unknown
+};
+
+// How far a shard's id counter advances from `next_sequence`, besides its steps of kRestoreStep.
+uint64_t SkipByClock(const IdClock& clock, uint64_t next_sequence, uint32_t shards);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_ID_CLOCK_H_
