@@ -46,6 +46,20 @@ class StrictBatches(BatchContract):
         self.settle("Delete", lease)
         self.assert_end(b"success", b"end", done=1)
 
+    @promise("Batch.failed", "a duplicate whose original has left the queue unfinished")
+    @promise("Batch.total", "counts it as failed")
+    def test_a_duplicate_of_a_dead_letter_fails_the_batch(self) -> None:
+        self.set_queue(dead_letter_queue=f"{self.queue}.dead", retry_policy={"max_attempts": 1})
+        done, dead = {"dedup_key": "done"}, {"dedup_key": "dead"}
+        originals = self.enqueue(**done) + self.enqueue(**dead)
+        first, second = self.reserve(2)
+        self.settle("Delete", first.lease)
+        self.settle("Release", second.lease, mode=v1.RELEASE_MODE_FAIL)
+        self.arrived(1, f"{self.queue}.dead")
+        self.assertEqual(self.fill(done, dead), originals)
+        self.fill(dead, close=True, state=ENDED)
+        self.assert_end(b"end", failed=1)
+
     @promise("JOB_IN_OTHER_BATCH", "a duplicate of one that another batch waits for")
     @promise("JOB_IN_OTHER_BATCH", "The job was not added.")
     def test_a_job_of_another_batch_is_not_adopted(self) -> None:
