@@ -145,7 +145,7 @@ restore:
   # first: onto node 1, from which the others copy. founders: each founder takes its share, which
   # needs a backup volume that several machines can mount.
   onto: first
-  # Further flags of holdfast backup restore, such as --generation=2. With backup.keySecret, a
+  # Further flags of holdfast backup restore, such as --resume-pushing. With backup.keySecret, a
   # backup that is not encrypted needs --allow-plain.
   args: []
   # Allows a new, empty cluster although the backups of an earlier one exist.
