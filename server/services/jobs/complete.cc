@@ -1,7 +1,9 @@
 #include "server/services/jobs/complete.h"
 
 #include <algorithm>
+#include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,7 +32,8 @@ bool LacksGroup(const AddressedJob& job) {
   return job.role == JobRole::kPlain && job.spec.group.empty();
 }
 
-bool DependsOnTarget(const AddressedJob& job) {
+bool DependsOnTarget(const AddressedJob& job, CompleteMode mode) {
+  if (mode == CompleteMode::kFail || mode == CompleteMode::kBury) return false;
   return LacksGroup(job) || (job.role == JobRole::kPlain && job.spec.delay != LogDuration());
 }
 
@@ -92,6 +95,21 @@ void SubmitComplete(const CallEnvironment& environment, const rpc::Call* call,
   environment.engine->Execute(command, std::move(done), ClientOf(call));
 }
 
+// A later command can overtake such a Complete after SubmitComplete: it needs further reads, or may
+// wait in the shard's BulkScheduler.
+bool MayBeOvertaken(const CompleteCommand& command) {
+  return !command.follow_ups.empty() || NeedsCatchUp(command);
+}
+
+ExecuteDone LeaveLineAtResult(Executor* loop, std::shared_ptr<SettlementLine> line,
+                              SettlementLine::PlacePtr place, ExecuteDone done) {
+  return [loop, line = std::move(line), place = std::move(place),
+          done = std::move(done)](ExecuteResult result) mutable {
+    loop->Post([line, place] { line->Leave(place); });
+    std::move(done)(std::move(result));
+  };
+}
+
 ExecuteResult InvalidLeaseOf(JobId job) {
   ExecuteResult result;
   ItemOutcome& item = result.outcome.items.emplace_back();
@@ -118,7 +136,7 @@ class PreparedComplete : public std::enable_shared_from_this<PreparedComplete> {
 
   void Begin(FollowUpTargetsByQueue targets) {
     targets_ = std::move(targets);
-    if (terms_.lines != nullptr) (*terms_.lines)[terms_.shard].push_back(shared_from_this());
+    if (terms_.line != nullptr) place_ = terms_.line->Enter({complete().held.job}, terms_.shard);
     for (auto& [queue, target] : targets_) {
       if (target.has_value()) continue;
       ++reads_left_;
@@ -174,14 +192,18 @@ class PreparedComplete : public std::enable_shared_from_this<PreparedComplete> {
   }
 
   void Ready() {
-    is_ready_ = true;
-    if (terms_.lines == nullptr) return Submit();
-    auto& line = (*terms_.lines)[terms_.shard];
-    while (!line.empty() && line.front()->is_ready_) {
-      const std::shared_ptr<PreparedComplete> next = std::move(line.front());
-      line.pop_front();
-      next->Submit();
+    if (place_ == nullptr) return Submit();
+    SettlementLine::Ready(place_, [self = shared_from_this()] { self->SubmitInLine(); });
+  }
+
+  void SubmitInLine() {
+    if (!MayBeOvertaken(complete())) {
+      Submit();
+      return terms_.line->Leave(place_);
     }
+    done_ = LeaveLineAtResult(call_->loop(), terms_.line, place_, std::move(done_));
+    Submit();
+    terms_.line->LeaveShard(place_);
   }
 
   void Submit() {
@@ -199,7 +221,7 @@ class PreparedComplete : public std::enable_shared_from_this<PreparedComplete> {
   FollowUpTargetsByQueue targets_;
   size_t reads_left_ = 1;  // Begin holds one
   std::optional<ExecuteResult> refusal_;
-  bool is_ready_ = false;
+  SettlementLine::PlacePtr place_;
 };
 
 void ExecuteComplete(const CallEnvironment& environment, const rpc::Call* call,
@@ -208,13 +230,19 @@ void ExecuteComplete(const CallEnvironment& environment, const rpc::Call* call,
   FollowUpTargetsByQueue targets;
   bool waits = terms.needs_valid_lease;
   for (const AddressedJob& job : complete.follow_ups) {
-    if (!DependsOnTarget(job) || targets.contains(job.queue)) continue;
+    if (!DependsOnTarget(job, complete.mode) || targets.contains(job.queue)) continue;
     const auto target = environment.follow_ups->Find(call, job.queue);
     waits |= !target.has_value();
     targets.emplace(job.queue, target);
   }
-  if (terms.lines != nullptr) waits |= !(*terms.lines)[terms.shard].empty();
+  if (terms.line != nullptr) {
+    waits |= terms.line->HasShard(terms.shard) || terms.line->HasJob(complete.held.job);
+  }
   if (!waits && !AnyInheritsGroup(complete, targets)) {
+    if (terms.line != nullptr && MayBeOvertaken(complete)) {
+      const auto place = terms.line->Enter({complete.held.job}, std::nullopt);
+      done = LeaveLineAtResult(call->loop(), terms.line, place, std::move(done));
+    }
     return SubmitComplete(environment, call, command, targets, std::move(done));
   }
   std::make_shared<PreparedComplete>(environment, call, command, std::move(done), terms)

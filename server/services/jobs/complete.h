@@ -10,25 +10,18 @@
 #define HOLDFAST_SERVER_SERVICES_JOBS_COMPLETE_H_
 
 #include <cstdint>
-#include <deque>
-#include <map>
 #include <memory>
 
 #include "queue/model/command.h"
 #include "rpc/call.h"
 #include "server/engine/engine.h"
 #include "server/services/jobs/service.h"
+#include "server/services/jobs/settlement_line.h"
 
 namespace holdfast {
 
-class PreparedComplete;
-
-// The Completes of one stream that wait for reads, by their jobs' shards. Each line keeps its
-// order, or the follow-ups of a group's run could overtake each other.
-using CompleteLines = std::map<uint64_t, std::deque<std::shared_ptr<PreparedComplete>>>;
-
 struct CompleteTerms {
-  std::shared_ptr<CompleteLines> lines = nullptr;  // nullptr: the call has only this Complete
+  std::shared_ptr<SettlementLine> line = nullptr;  // nullptr: the call has only this Complete
   uint64_t shard = 0;
   // Refuses a lease that has lapsed, which the machine would accept.
   bool needs_valid_lease = false;

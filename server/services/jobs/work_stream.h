@@ -11,7 +11,8 @@
 //
 // Invariants: at most one read and one write are under way; it is closed by the last thread that
 // acts for it; the holder is closed exactly once, after the engine's last answer; jobs granted but
-// not written are returned; once `pushing_stopped` is in the outbox nothing is granted any more.
+// not written are returned; once `pushing_stopped` is in the outbox nothing is granted any more;
+// the settlements of a job reach the engine in their order, but a touch waits for none.
 // Bounds: kSettlementsMax settlements without results, then reading stops; kReservesMax reserves
 // of at most kReserveJobsMax jobs out; none while granted jobs wait for a write.
 // Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
@@ -38,12 +39,12 @@
 #include "server/engine/hand_out.h"
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/call_registry.h"
-#include "server/services/jobs/complete.h"
 #include "server/services/jobs/grant_steps.h"
 #include "server/services/jobs/push_budget.h"
 #include "server/services/jobs/result_order.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/settlement_faults.h"
+#include "server/services/jobs/settlement_line.h"
 #include "server/services/jobs/work_outbox.h"
 
 namespace holdfast {
@@ -97,6 +98,10 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   Violation Skip(const v1::SkippedQueues& message);
   // `fault`: why it cannot be parsed; nullptr: it could.
   void Settle(const v1::Settlement& settlement, const FieldError* fault);
+  // Delete, release, bury or touch. `copy`: nullptr, or it owns the settlement, which then waits in
+  // line_.
+  void SettleLeases(const v1::Settlement& settlement, const FieldError* fault,
+                    std::shared_ptr<const v1::Settlement> copy);
   // Request: CompleteRequest or AddStepsRequest.
   template <class Request>
   void Complete(Settling settling, const Request& request);
@@ -153,7 +158,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   // Timers hold it weakly. They run on the call's loop, like OnDone.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 
-  const std::shared_ptr<CompleteLines> complete_lines_ = std::make_shared<CompleteLines>();
+  const std::shared_ptr<SettlementLine> line_ = std::make_shared<SettlementLine>();
 
   // Of the write that is under way.
   WorkOutbox writing_outbox_;

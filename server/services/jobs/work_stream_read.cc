@@ -3,6 +3,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -256,6 +257,19 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
         {.sequence = settlement.sequence(), .kind = SettleKind::kTouch, .adds_steps = true},
         settlement.add_steps());
   }
+  // A touch keeps the lease alive while a Complete reads, so it must not wait.
+  const auto is_in_line = [this](const v1::Lease& lease) {
+    return line_->HasJob(JobId(lease.job_id()));
+  };
+  if (settlement.has_touch_jobs() || std::ranges::none_of(LeasesOf(settlement), is_in_line)) {
+    return SettleLeases(settlement, fault, nullptr);
+  }
+  const auto copy = std::make_shared<const v1::Settlement>(settlement);
+  SettleLeases(*copy, fault, copy);
+}
+
+void WorkStreamCall::SettleLeases(const v1::Settlement& settlement, const FieldError* fault,
+                                  std::shared_ptr<const v1::Settlement> copy) {
   Command command;
   Settling settling{.sequence = settlement.sequence()};
   Violation violation;
@@ -299,7 +313,18 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     done = environment_.workers->logs().Watch(environment_.engine, settlement.touch_jobs(),
                                               MonotonicTime::Now(), std::move(done));
   }
-  environment_.engine->Execute(command, std::move(done), ClientOf(call_));
+  if (copy == nullptr) {
+    return environment_.engine->Execute(command, std::move(done), ClientOf(call_));
+  }
+  std::vector<JobId> jobs;
+  for (const v1::Lease& lease : LeasesOf(settlement)) jobs.emplace_back(lease.job_id());
+  const SettlementLine::PlacePtr place = line_->Enter(std::move(jobs), std::nullopt);
+  SettlementLine::Ready(
+      place, [engine = environment_.engine, client = ClientOf(call_), line = line_, place, command,
+              copy = std::move(copy), done = std::move(done)]() mutable {
+        engine->Execute(command, std::move(done), client);
+        line->Leave(place);
+      });
 }
 
 template <class Request>
@@ -340,7 +365,7 @@ void WorkStreamCall::Complete(Settling settling, const Request& request) {
   ExecuteComplete(
       environment_, call_, command,
       WatchSettlement(environment_.engine, call_, command, std::move(answer)),
-      {.lines = complete_lines_,
+      {.line = line_,
        .shard = lease.job_id() % shards_,
        .needs_valid_lease = deletes && !accepts_lapsed_ && environment_.Has(kLevelOfLapsedLeases)});
 }
