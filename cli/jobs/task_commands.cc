@@ -207,6 +207,15 @@ absl::StatusOr<manage::v1::TaskSpec> TaskSpecOf(const BulkArguments& arguments) 
   return spec;
 }
 
+// What a delete does to the delayed jobs that wait for more than a time.
+std::string WaitingJobsNote(const manage::v1::TaskSpec& spec, uint64_t jobs) {
+  const bool deletes_delayed =
+      spec.action() == manage::v1::TASK_ACTION_DELETE && spec.state() == v1::JOB_STATE_DELAYED;
+  if (!deletes_delayed) return "";
+  if (spec.filter().suspended()) return SuspendedJobsNote(jobs);
+  return spec.job_ids().empty() ? ", except suspended and pending ones" : "";
+}
+
 // True if the task should start.
 bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1::TaskSpec* spec) {
   const bool asks = !arguments.yes && arguments.jobs.empty() && isatty(STDIN_FILENO) != 0;
@@ -215,8 +224,9 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
   const std::optional<uint64_t> jobs = CountMatchingJobs(context, spec->queue(), spec->state(),
                                                          spec->mutable_filter(), spec->action());
   if (!jobs.has_value()) return false;
-  const std::string text = absl::StrCat(TaskActionWord(*spec), spec->to_origin() ? " up to " : " ",
-                                        *jobs, " ", TaskObjectText(*spec));
+  const std::string text =
+      absl::StrCat(TaskActionWord(*spec), spec->to_origin() ? " up to " : " ", *jobs, " ",
+                   TaskObjectText(*spec), WaitingJobsNote(*spec, *jobs));
   if (arguments.dry_run) {
     const std::string& bound = spec->filter().bound();
     if (context->json()) {
@@ -229,17 +239,7 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
   if (arguments.action == BulkAction::kMove && spec->state() == v1::JOB_STATE_BURIED) {
     return AskToConfirm(context, text + ", and make them ready to run");
   }
-  const bool deletes_delayed =
-      arguments.action == BulkAction::kDelete && spec->state() == v1::JOB_STATE_DELAYED;
-  if (!deletes_delayed) return AskToConfirm(context, text);
-  v1::JobFilter parents = spec->filter();
-  parents.set_suspended(true);
-  const absl::StatusOr<v1::Queue> queue = context->client().GetQueue(spec->queue());
-  const std::optional<uint64_t> suspended =
-      queue.ok() && queue->counts().suspended() > 0
-          ? CountMatchingJobs(context, spec->queue(), spec->state(), &parents)
-          : 0;
-  return suspended.has_value() && AskToConfirm(context, text + SuspendedJobsNote(*suspended));
+  return AskToConfirm(context, text);
 }
 
 void RunBulkAction(CliContext* context, const BulkArguments& arguments) {

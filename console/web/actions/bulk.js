@@ -159,13 +159,11 @@ export function bulk(verb, selection, onStart) {
   const scope = ids ? 'Only the selected jobs' : (description ?? conditions.join(', '));
   const owner = [group && 'group', batch && 'batch'].filter(Boolean).join(' and ');
   const which = filter.suspended ? 'suspended' : state;
-  const cancels = verb === 'delete' && state === 'delayed';
-  const effect = h(
-    'p',
-    {},
-    EFFECTS[verb],
-    cancels && ' The children of suspended jobs are cancelled.',
-  );
+  const waiting =
+    filter.suspended || ids
+      ? ' The children of suspended jobs are cancelled.'
+      : ' Suspended and pending jobs are skipped.';
+  const effect = h('p', {}, EFFECTS[verb], verb === 'delete' && state === 'delayed' && waiting);
   const dialog = ask({
     title: `${verbLabel(verb)} ${which} jobs`,
     content: [

@@ -128,20 +128,38 @@ Failure WhyRetrySkips(const Job& job) {
                            "timers or messages. To replay them, select only suspended jobs."};
 }
 
-// Removes the jobs that the action must not touch, and counts them.
-void SpareWorkflows(const manage::v1::TaskSpec& spec, JobListResult* page, TaskBatch* batch) {
-  const bool moves = spec.action() == manage::v1::TASK_ACTION_MOVE;
-  if (!moves && (spec.action() != manage::v1::TASK_ACTION_RETRY || spec.filter().suspended()))
-    return;
-  const auto stays = [moves, &spec](const JobView& view) {
-    if (moves) return IsInWorkflow(view.job);
-    return IsPending(view.job) || IsSuspended(view.job) ||
-           (IsSleeping(view.job) && spec.job_ids().empty());
-  };
-  const auto first = std::ranges::find_if(page->jobs, stays);
-  if (first == page->jobs.end()) return;
-  batch->left_behind = moves ? WhyWorkflowJobStays(*first) : WhyRetrySkips(first->job);
-  batch->ineligible = std::erase_if(page->jobs, stays);
+Failure WhyDeleteSkips(const Job& job) {
+  if (IsPending(job)) return WhyRetrySkips(job);
+  return {.answer = &AnswerFor(Trouble::kInvalidField),
+          .message =
+              "Workflows that wait for children, timers, messages or a newer worker are "
+              "skipped. To delete them, name their ids, or select only suspended jobs."};
+}
+
+// Why the action must not touch the job. nullopt: it may.
+std::optional<Failure> WhyTaskSpares(const manage::v1::TaskSpec& spec, const JobView& view) {
+  const Job& job = view.job;
+  if (spec.action() == manage::v1::TASK_ACTION_MOVE) {
+    return IsInWorkflow(job) ? std::optional(WhyWorkflowJobStays(view)) : std::nullopt;
+  }
+  if (spec.filter().suspended()) return std::nullopt;
+  const bool waits = IsPending(job) || IsSuspended(job);
+  const bool is_named = !spec.job_ids().empty();
+  if (spec.action() == manage::v1::TASK_ACTION_RETRY) {
+    if (waits || (IsSleeping(job) && !is_named)) return WhyRetrySkips(job);
+  } else if ((waits || IsSetAside(job)) && !is_named) {
+    return WhyDeleteSkips(job);
+  }
+  return std::nullopt;
+}
+
+// Removes such jobs from the page, and counts them.
+void SpareWaitingJobs(const manage::v1::TaskSpec& spec, JobListResult* page, TaskBatch* batch) {
+  batch->ineligible = std::erase_if(page->jobs, [&](const JobView& view) {
+    const std::optional<Failure> why = WhyTaskSpares(spec, view);
+    if (!batch->left_behind.has_value()) batch->left_behind = why;
+    return why.has_value();
+  });
 }
 
 void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const JobListResult& page,
@@ -265,7 +283,7 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
   batch.scanned = scan.scanned;
   batch.cursor = cursor.Text();
   batch.is_last = !scan.page.more;  // also if the queue is gone
-  SpareWorkflows(task.spec(), &scan.page, &batch);
+  SpareWaitingJobs(task.spec(), &scan.page, &batch);
   if (scan.page.code == OutcomeCode::kOk && !scan.page.jobs.empty())
     ChangeTaskJobs(engine, task, scan.page, &batch);
   return batch;
