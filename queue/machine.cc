@@ -20,15 +20,35 @@
 namespace holdfast {
 namespace {
 
+// True if a guard or a limit has stopped all of the command, so that a retry may succeed.
+bool IsRefusalToForget(const Command& command, const Outcome& outcome, FeatureLevel level) {
+  const OutcomeCode code = outcome.code;
+  if (command.rejects.is_whole && outcome.items.empty() && code != OutcomeCode::kOk) return true;
+  // A slot or a series must go on to its next number.
+  if (level < kLevelOfGuards || command.request.in_slot() || command.request.in_series()) {
+    return false;
+  }
+  if (code == OutcomeCode::kWarningRejected) return true;
+  if (const auto* const kick = std::get_if<KickCommand>(&command.body)) {
+    return kick->skips_doubles && outcome.number.jobs() == 0 && outcome.number.sleepers() > 0;
+  }
+  if (const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body)) {
+    return enqueue->edits != JobId() && code == OutcomeCode::kQueueFullBytes;
+  }
+  if (std::holds_alternative<SendCommand>(command.body)) {
+    return code != OutcomeCode::kOk && code != OutcomeCode::kJobNotFound;
+  }
+  return std::holds_alternative<PurgeQueueCommand>(command.body) && code == OutcomeCode::kReserved;
+}
+
 // Carries out a command, and keeps its outcome for a repeat.
 Outcome ExecuteAndKeep(const Command& command, RequestShare share, MachineParts* machine) {
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
   if (machine->notices.has_letters()) SendLetters(machine);
   // A retry with the same id must get another chance, but a copy of a forwarded command must not.
-  const bool is_refused_whole =
-      command.rejects.is_whole && outcome.items.empty() && outcome.code != OutcomeCode::kOk;
-  if (!is_refused_whole || command.request.has_session()) {
+  if (command.request.has_session() ||
+      !IsRefusalToForget(command, outcome, machine->globals.level())) {
     machine->answered.Keep(command.request, share, outcome, machine->now(),
                            RequestContentOf(command, machine->globals.level()));
   }

@@ -34,6 +34,11 @@ uint64_t CancelReservedJobs(QueueState* queue, MachineParts* machine) {
   return running.size();
 }
 
+bool WouldPurgeWaitingJobs(const PurgeQueueCommand& command, const QueueRecord& queue) {
+  return (command.states & 1 << static_cast<int>(JobState::kDelayed)) != 0 &&
+         queue.flow->pending + queue.flow->suspended + queue.flow->set_aside > 0;
+}
+
 GroupOverrides MergeOverrides(GroupOverrides own, const UpdateGroupCommand& command, LogTime now) {
   const GroupOverrides& wanted = command.overrides;
   if ((command.fields & kOverrideMaxReserved) != 0) own.max_reserved = wanted.max_reserved;
@@ -131,6 +136,9 @@ Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
   }
   QueueState* queue = machine->tables.queues.Find(command.queue);
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
+  if (command.rejects_waiting && WouldPurgeWaitingJobs(command, queue->record)) {
+    return Refused(OutcomeCode::kWarningRejected);
+  }
   const bool cancels = CancelsReservedJobs(command, *queue);
   if (cancels && queue->reserved.total() > kPurgedLeasesMax) return Refused(OutcomeCode::kReserved);
   Outcome outcome;

@@ -143,6 +143,8 @@ Outcome Execute(const SendCommand& command, MachineParts* machine) {
   if (const JobNode* const found = FindRecipient(command, machine)) {
     item.job = found->job.id;
     item.deduplicated = true;
+  } else if (command.rejects_missing) {
+    return Refused(OutcomeCode::kWarningRejected);
   } else {
     item = EnqueueRecipient(command, machine);
   }

@@ -1,4 +1,4 @@
-// The bounds of batches, lanes and kicks, which are too large for scripts.
+// The bounds of batches, lanes, kicks and purges, which are too large for scripts.
 
 #include <cstddef>
 #include <cstdint>
@@ -148,6 +148,34 @@ TEST(KickBounds, KickStopsAfterTenThousandSleepers) {
   const Outcome passed = apply(kick);
   EXPECT_EQ(passed.number.jobs(), 1u);
   EXPECT_EQ(passed.number.sleepers(), kSkippedSleepersMax - 1);
+}
+
+TEST(PurgeBounds, WaitsForABoundedNumberOfLeases) {
+  Machine machine = Machine(Machine::Options());
+  const auto apply = [&machine](const std::string& line) {
+    std::string error;
+    return machine.Apply(ParseCommand(line, &error).value(), kTestOrigin);
+  };
+  apply("raise-level 10");
+  apply("options q cancel_mode=wait");
+  for (uint64_t leases = 0; leases < kPurgedLeasesMax; leases += 100) {
+    apply("enqueue q x100");
+    ASSERT_EQ(apply("reserve q max=100").grants.size(), 100u);
+  }
+  apply("enqueue q x2");
+  ASSERT_EQ(apply("reserve q").grants.size(), 1u);
+  const std::string purge = "purge q ; await-leases request=1";
+  EXPECT_EQ(apply(purge).code, OutcomeCode::kReserved);
+  EXPECT_EQ(apply("reserve q").grants.size(), 1u);  // the ready job has stayed
+
+  // The request id has not remembered the refusal.
+  ASSERT_EQ(apply("delete 1/1 2/1").code, OutcomeCode::kOk);
+  const Outcome purged = apply(purge);
+  EXPECT_EQ(purged.code, OutcomeCode::kOk);
+  EXPECT_EQ(purged.number.jobs(), kPurgedLeasesMax);
+  EXPECT_EQ(machine.FindQueue("q")->counts[static_cast<size_t>(JobState::kReserved)],
+            kPurgedLeasesMax);
+  machine.CheckInvariants();
 }
 
 }  // namespace

@@ -280,6 +280,9 @@ struct PurgeQueueCommand {
   // If CancelsMayAwaitLeases, the reserved jobs are cancelled as by a DeleteJobCommand instead.
   // Code: kReserved if there are more than kPurgedLeasesMax of them.
   bool awaits_leases = false;
+  // Code: kWarningRejected if the states include kDelayed, and a delayed job is pending, suspended
+  // or set aside.
+  bool rejects_waiting = false;
 };
 inline constexpr uint64_t kPurgedLeasesMax = 10'000;
 
@@ -675,6 +678,7 @@ struct SendCommand {
   std::string_view step = {};  // encoded
   // At most one, with that queue and key. It is enqueued if the key is free.
   std::vector<AddressedJob> follow_ups = {};
+  bool rejects_missing = false;  // without such a job, the outcome is only kWarningRejected
 };
 
 enum class PendingAction : uint8_t { kRenew = 0, kRelease = 1, kCancel = 2 };

@@ -139,7 +139,7 @@ std::string SpecText(const JobSpec& spec);
 JobSpec ReadSpec(CommandWords* words);
 FailureText ReadFailureWords(CommandWords* words);
 
-// Calls `use(word, flag)` if the body has a switch.
+// Calls `use(word, flag)` for each of the body's flags of level 10.
 template <class Body, class Use>
 void WithSwitch([[maybe_unused]] Body& c, [[maybe_unused]] Use use) {
   if constexpr (requires { c.accepts_lapsed; }) use("lapsed", c.accepts_lapsed);
@@ -150,6 +150,8 @@ void WithSwitch([[maybe_unused]] Body& c, [[maybe_unused]] Use use) {
   if constexpr (requires { c.awaits_leases; }) use("await-leases", c.awaits_leases);
   if constexpr (requires { c.extends_ttl; }) use("extend-ttl", c.extends_ttl);
   if constexpr (requires { c.keeps_order; }) use("keep-order", c.keeps_order);
+  if constexpr (requires { c.rejects_missing; }) use("reject-missing", c.rejects_missing);
+  if constexpr (requires { c.rejects_waiting; }) use("reject-waiting", c.rejects_waiting);
 }
 
 // The words of feature level 10 after the semicolon: a command's switch, and an enqueue's guards.

@@ -72,6 +72,7 @@ Outcome Oracle::Do(const SendCommand& command) {
   ItemOutcome item = Refused(JobId(), OutcomeCode::kJobNotFound);
   item.deduplicated = job != nullptr && !job->is_cancelled && !job->awaits_outbox;
   if (!item.deduplicated) job = nullptr;
+  if (job == nullptr && command.rejects_missing) return Just(OutcomeCode::kWarningRejected);
   if (job == nullptr && !command.follow_ups.empty()) {
     QueueRecord* const queue = QueueOrNew(command.queue);
     const ItemOutcome added = queue == nullptr ? Refused(JobId(), OutcomeCode::kTooManyQueues)

@@ -47,6 +47,14 @@ Outcome Oracle::Do(const PurgeQueueCommand& command) {
   if (with_records && level_ < FeatureLevel(6)) return Just(OutcomeCode::kInvalidArgument);
   QueueRecord* queue = Queue(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kQueueNotFound);
+  if (command.rejects_waiting &&
+      (command.states >> static_cast<int>(JobState::kDelayed) & 1) != 0) {
+    for (const Job& job : Range(queue->id, JobState::kDelayed)) {
+      if (IsPending(job) || IsSuspended(job) || IsSetAside(job)) {
+        return Just(OutcomeCode::kWarningRejected);
+      }
+    }
+  }
   Outcome outcome;
   const bool cancels = command.awaits_leases && CancelWaits(queue->options, nullptr);
   // The cancels come first. That shows in the order of the outbox.

@@ -50,6 +50,21 @@ Outcome ReusedAfter(const Outcome& first) {
   return outcome;
 }
 
+bool IsForgottenRefusal(const Command& command, const Outcome& outcome, FeatureLevel level) {
+  using enum OutcomeCode;
+  if (command.rejects.is_whole && outcome.items.empty() && outcome.code != kOk) return true;
+  if (level < FeatureLevel(10) || command.request.sequence != 0 || command.request.slot.number != 0)
+    return false;
+  const auto* const kick = std::get_if<KickCommand>(&command.body);
+  const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
+  return outcome.code == kWarningRejected ||
+         (kick != nullptr && kick->skips_doubles && outcome.number.jobs() == 0 &&
+          outcome.number.sleepers() > 0) ||
+         (enqueue != nullptr && enqueue->edits != JobId() && outcome.code == kQueueFullBytes) ||
+         (std::holds_alternative<SendCommand>(command.body) && outcome.code != kOk &&
+          outcome.code != kJobNotFound);
+}
+
 }  // namespace
 
 Outcome Oracle::ApplyOnce(const Command& command) {
@@ -143,8 +158,7 @@ Outcome Oracle::ApplyDigest(const Command& command) {
     return NotExecuted(OutcomeCode::kRequestTableFull);
   }
   const Outcome outcome = Execute(command.body);
-  const bool is_refused =
-      command.rejects.is_whole && outcome.items.empty() && outcome.code != OutcomeCode::kOk;
+  const bool is_refused = IsForgottenRefusal(command, outcome, level_);
   if (!is_refused && outcome.code != OutcomeCode::kNothingReady &&
       outcome.code != OutcomeCode::kQueueChanged) {
     requests_[slot.number != 0 ? slot_key : key] =

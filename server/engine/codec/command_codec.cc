@@ -63,6 +63,7 @@ enum ConfigureFlag : uint8_t {
   kChangesDelay = 8
 };
 constexpr uint8_t kPurgeForgetsKeys = 32;
+constexpr uint8_t kPurgeRejectsWaiting = 64;
 enum ChangeFlag : uint8_t {
   kSetsPriority = 1,
   kSetsDelay = 2,
@@ -359,15 +360,18 @@ bool ReadBody(ByteReader* in, PauseQueueCommand* body) {
 void PutBody(std::string* out, const PurgeQueueCommand& body) {
   CHECK_LE(body.states, kAllStates);
   PutBytes(out, body.queue);
-  PutFixed8(out, static_cast<uint8_t>(body.states | (body.forgets_keys ? kPurgeForgetsKeys : 0)));
+  PutFixed8(out, static_cast<uint8_t>(body.states | (body.forgets_keys ? kPurgeForgetsKeys : 0) |
+                                      (body.rejects_waiting ? kPurgeRejectsWaiting : 0)));
 }
 bool ReadBody(ByteReader* in, PurgeQueueCommand* body) {
   uint8_t flags = 0;
-  if (!in->Bytes(&body->queue) || !ReadFlags(in, kAllStates | kPurgeForgetsKeys, &flags)) {
+  if (!in->Bytes(&body->queue) ||
+      !ReadFlags(in, kAllStates | kPurgeForgetsKeys | kPurgeRejectsWaiting, &flags)) {
     return false;
   }
   body->states = flags & kAllStates;
   body->forgets_keys = (flags & kPurgeForgetsKeys) != 0;
+  body->rejects_waiting = (flags & kPurgeRejectsWaiting) != 0;
   return true;
 }
 

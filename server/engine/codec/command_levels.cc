@@ -115,6 +115,7 @@ FeatureLevel LevelOfBody(const TouchCommand& body) {
   return body.progress.has_value() ? kLevelOfHistory : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const PurgeQueueCommand& body) {
+  if (body.rejects_waiting) return kLevelOfGuards;
   if (body.forgets_keys) return kLevelOfForgottenKeys;
   return (body.states & kPurgeFinished) != 0 ? kLevelOfHistory : kFirstLevel;
 }
@@ -255,6 +256,9 @@ bool DropSafeDefaults(FeatureLevel level, Command* command) {
     return false;
   }
   if (bool* const flag = SwitchOf(command->body)) *flag = false;
+  if (auto* const purge = std::get_if<PurgeQueueCommand>(&command->body)) {
+    purge->rejects_waiting = false;
+  }
   command->rejects = {.causes = command->rejects.causes, .is_dry_run = command->rejects.is_dry_run};
   RequestIdentity& request = command->request;
   if (!request.in_series()) request.lifetime = std::min(request.lifetime, kRequestLifetimeMax);

@@ -1,10 +1,14 @@
 #include "server/engine/codec/command_tail.h"
 
-#include <algorithm>
+#include <array>
+#include <type_traits>
+#include <utility>
+#include <variant>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/command_switch.h"
 
 namespace holdfast::command_tail {
 namespace {
@@ -51,6 +55,12 @@ void PutRejections(std::string* command, Rejections rejects) {
   }
 }
 
+// A kind is the index of its body, plus 1.
+template <class... Bodies>
+constexpr auto SwitchesByKind(std::variant<Bodies...>*) {
+  return std::array{false, std::is_pointer_v<decltype(SwitchIn(std::declval<Bodies&>()))>...};
+}
+
 }  // namespace
 
 void PutTail(std::string* command, FeatureLevel level, Rejections rejects) {
@@ -79,12 +89,10 @@ bool TakeRejections(std::string_view* command, Rejections* rejects) {
 }
 
 bool HasSwitchByte(std::string_view command, FeatureLevel level) {
-  using enum CommandKind;
-  constexpr CommandKind kKinds[] = {kDelete,         kRelease,    kBury,       kComplete,
-                                    kKick,           kKickJobs,   kPauseQueue, kPurgeQueue,
-                                    kConfigureQueue, kUpdateGroup};
-  return level >= kLevelOfSwitches && !command.empty() &&
-         std::ranges::count(kKinds, static_cast<CommandKind>(command[0])) > 0;
+  if (level < kLevelOfSwitches || command.empty()) return false;
+  static constexpr auto kHasSwitch = SwitchesByKind(static_cast<CommandBody*>(nullptr));
+  const auto kind = static_cast<uint8_t>(command[0]);
+  return kind < kHasSwitch.size() && kHasSwitch[kind];
 }
 
 }  // namespace holdfast::command_tail

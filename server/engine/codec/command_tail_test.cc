@@ -99,6 +99,7 @@ TEST(CommandTail, OlderLevelGetsEachCommandWithoutItsSwitch) {
       {KickCommand{.skips_doubles = true}, KickCommand()},
       {KickJobsCommand{.skips_doubles = true}, KickJobsCommand()},
       {PurgeQueueCommand{.awaits_leases = true}, PurgeQueueCommand()},
+      {PurgeQueueCommand{.rejects_waiting = true}, PurgeQueueCommand()},
       {ConfigureQueueCommand{.extends_ttl = true}, ConfigureQueueCommand()},
       {UpdateGroupCommand{.keeps_order = true}, UpdateGroupCommand()}};
   for (const auto& [switched, plain] : cases) {

@@ -45,6 +45,10 @@ GoldenLines GoldenLevel10Commands() {
   add("kick_jobs_skipping_doubles", KickJobsCommand{.jobs = {JobId(35)}, .skips_doubles = true});
   add("end_holds", PauseQueueCommand{.queue = "mail", .ends_only_holds = true});
   add("purge_awaiting_leases", PurgeQueueCommand{.queue = "mail", .awaits_leases = true});
+  add("purge_rejecting_waiting",
+      PurgeQueueCommand{.queue = "mail", .states = 2, .rejects_waiting = true});
+  add("send_rejecting_missing",
+      SendCommand{.queue = "mail", .key = "k", .step = "\x0d\x01m", .rejects_missing = true});
   add("configure_extending_ttl", ConfigureQueueCommand{.queue = "mail", .extends_ttl = true});
   add("update_group_keeping_order",
       UpdateGroupCommand{.queue = "mail", .group = "g", .keeps_order = true});

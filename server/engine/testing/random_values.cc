@@ -491,6 +491,9 @@ void RandomValues::SetSwitch(CommandBody* any) {
     if constexpr (requires { body.awaits_leases; }) body.awaits_leases = on;
     if constexpr (requires { body.extends_ttl; }) body.extends_ttl = on;
     if constexpr (requires { body.keeps_order; }) body.keeps_order = on;
+    if constexpr (requires { body.rejects_missing; }) body.rejects_missing = on;
+    if constexpr (requires { body.rejects_waiting; })
+      body.rejects_waiting = on && body.states % 2 == 0;
   };
   std::visit(set, *any);
 }

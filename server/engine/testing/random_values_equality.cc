@@ -151,7 +151,7 @@ bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
 }
 bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
   return a.queue == b.queue && a.states == b.states && a.forgets_keys == b.forgets_keys &&
-         a.awaits_leases == b.awaits_leases;
+         a.awaits_leases == b.awaits_leases && a.rejects_waiting == b.rejects_waiting;
 }
 bool SameBody(const PutQueueOptionsCommand& a, const PutQueueOptionsCommand& b) {
   return a.queue == b.queue && a.options == b.options && a.fields == b.fields;
@@ -213,7 +213,7 @@ bool SameBody(const CancelChildrenCommand& a, const CancelChildrenCommand& b) {
 }
 bool SameBody(const SendCommand& a, const SendCommand& b) {
   return a.job == b.job && a.queue == b.queue && a.key == b.key && a.step == b.step &&
-         SameLists(a.follow_ups, b.follow_ups);
+         SameLists(a.follow_ups, b.follow_ups) && a.rejects_missing == b.rejects_missing;
 }
 bool SameBody(const MoveCommand& a, const MoveCommand& b) {
   return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves) &&

@@ -155,7 +155,7 @@ void FinishEdit(rpc::Call* call, const Job& old, const ExecuteResult& result,
   if (std::optional<Failure> failure = WholeFailure(result, 1)) {
     if (!result.status.ok()) return call->Finish(failure->ToGrpc());
     if (result.outcome.code == OutcomeCode::kNotKickable) failure = NotEditable(old);
-    // Clients would retry under the same request id, which only replays this rejection.
+    // Below kLevelOfGuards, a retry under the same request id only replays this rejection.
     failure->retry_after = {};
     return call->Finish(failure->ToGrpc());
   }

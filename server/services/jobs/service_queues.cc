@@ -1,6 +1,10 @@
+#include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 #include <variant>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/warnings/warning_table.h"
 #include "server/api/call_warnings.h"
@@ -10,6 +14,7 @@
 #include "server/api/message_queue.h"
 #include "server/api/setting_warnings.h"
 #include "server/api/validation.h"
+#include "server/engine/warning_log.h"
 #include "server/services/calls/unary.h"
 #include "server/services/jobs/service.h"
 
@@ -25,45 +30,54 @@ void ExecuteThen(Engine* engine, rpc::Call* call, const Command& command,
   engine->Execute(command, written, ClientOf(call));
 }
 
-// The machine checks the guard, so that a change of the queue cannot come in between.
-void UpdateGroupUnlessReordered(Engine* engine, rpc::Call* call, Command command,
-                                const std::function<void()>& then) {
-  auto& update = std::get<UpdateGroupCommand>(command.body);
-  update.keeps_order = true;
-  const auto written = [call, update, then](const ExecuteResult& result) {
-    if (result.status.ok() && result.outcome.code == OutcomeCode::kQueueChanged) {
-      QueueOptions ordered;
-      ordered.group_max_reserved = 1;
-      ordered.group_failure = GroupFailure::kWait;
-      CallWarnings warnings(call, kLevelOfGuards);
-      AddSettingWarnings(GroupLimitWarnings(ordered, update.group, update.overrides), update.queue,
-                         &warnings);
-      return call->Finish(warnings.Rejection().value_or(FailureOf(result.outcome.code)).ToGrpc());
-    }
-    if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
-    then();
-  };
-  engine->Execute(command, written, ClientOf(call));
-}
-
-// Below kLevelOfGuards, the guard is a warning.
-void UpdateGroupAndWarn(Engine* engine, rpc::Call* call, const Command& command,
-                        WarningMessages* out, const std::function<void()>& then) {
-  const auto& update = std::get<UpdateGroupCommand>(command.body);
+// The read only finds the text, and the warning below kLevelOfGuards. The machine decides the
+// guard, so that a change of the queue cannot come in between, and a call that changes nothing
+// passes.
+void UpdateGroupLimit(Engine* engine, rpc::Call* call, const Command& command, WarningMessages* out,
+                      const std::function<void()>& then) {
   const auto judge = [=](const QueueResult& found) {
     if (!found.status.ok()) return call->Finish(FailureOf(found.status).ToGrpc());
-    CallWarnings warnings(call, kFirstLevel);
+    Command checked = command;
+    auto& update = std::get<UpdateGroupCommand>(checked.body);
+    CallWarnings warnings(call, engine->Info().level);
     for (const QueueRecord& queue : found.queues) {
       AddSettingWarnings(GroupLimitWarnings(queue.options, update.group, update.overrides),
                          queue.name, &warnings);
     }
-    if (const auto rejection = warnings.Rejection()) return call->Finish(rejection->ToGrpc());
-    ExecuteThen(engine, call, command, [=] {
-      warnings.Report(out);
+    const bool is_guarded = warnings.Guards(kWarnGroupLimitBreaksOrder);
+    if (const auto rejection = is_guarded ? std::nullopt : warnings.Rejection()) {
+      return call->Finish(rejection->ToGrpc());
+    }
+    update.keeps_order = is_guarded;
+    const auto written = [=](const ExecuteResult& result) {
+      if (result.status.ok() && result.outcome.code == OutcomeCode::kQueueChanged) {
+        // Without a rejection, the queue has become ordered since the read.
+        const Failure changed = FailureOf(
+            absl::UnavailableError("the queue's options have just changed; nothing was done"));
+        return call->Finish(warnings.Rejection().value_or(changed).ToGrpc());
+      }
+      if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
+      if (!is_guarded) warnings.Report(out);
       then();
-    });
+    };
+    engine->Execute(checked, written, ClientOf(call));
   };
-  engine->Ask(QueueQuery{.queue = std::string(update.queue)}, judge);
+  engine->Ask(QueueQuery{.queue = std::string(std::get<UpdateGroupCommand>(command.body).queue)},
+              judge);
+}
+
+// `outcome`: of a purge that has failed.
+void ExplainPurgeFailure(const Outcome& outcome, const std::string& queue, Failure* failure) {
+  if (outcome.code == OutcomeCode::kWarningRejected) {
+    NoteWarning(kWarnPurgeRemovesMore, queue);
+    *failure = GuardFailure(kWarnPurgeRemovesMore, queue, kWarnPurgeRemovesMore.Message(""));
+  } else if (outcome.code == OutcomeCode::kReserved) {
+    failure->message = absl::StrCat(
+        "Nothing was purged. The queue's running jobs must keep their places until their "
+        "handlers stop, and a purge can wait for only ",
+        kPurgedLeasesMax,
+        " of them. Purge the other states first, or set the queue's cancel_mode to now.");
+  }
 }
 
 // Answers with the defaults as they are now.
@@ -82,15 +96,14 @@ void HoldfastService::PurgeQueue(rpc::Call* call, const v1::PurgeQueueRequest* r
                                  v1::PurgeQueueResponse* response) {
   Command command;
   if (const Violation violation = ToCommand(*request, &command)) return Refuse(call, *violation);
-  const auto respond = [call, response](const ExecuteResult& result) {
+  auto& purge = std::get<PurgeQueueCommand>(command.body);
+  // A purge of all states names every job.
+  constexpr uint8_t kEveryState = PurgeQueueCommand().states;
+  purge.rejects_waiting = (purge.states & kEveryState) != kEveryState &&
+                          !ListsWarning(call->Metadata(kAcceptHeader), kWarnPurgeRemovesMore);
+  const auto respond = [call, request, response](const ExecuteResult& result) {
     if (auto failure = WholeFailure(result, 0)) {
-      if (result.status.ok() && result.outcome.code == OutcomeCode::kReserved) {
-        failure->message = absl::StrCat(
-            "Nothing was purged. The queue's running jobs must keep their places until their "
-            "handlers stop, and a purge can wait for only ",
-            kPurgedLeasesMax,
-            " of them. Purge the other states first, or set the queue's cancel_mode to now.");
-      }
+      if (result.status.ok()) ExplainPurgeFailure(result.outcome, request->queue(), &*failure);
       return call->Finish(failure->ToGrpc());
     }
     response->set_deleted_jobs(result.outcome.number.jobs());
@@ -150,14 +163,10 @@ void HoldfastService::UpdateGroup(rpc::Call* call, const v1::UpdateGroupRequest*
   };
   const auto& update = std::get<UpdateGroupCommand>(command.body);
   if ((update.fields & kOverrideMaxReserved) == 0 ||
-      update.overrides.max_reserved.value_or(1) == 1 ||
-      ListsWarning(call->Metadata(kAcceptHeader), kWarnGroupLimitBreaksOrder)) {
+      update.overrides.max_reserved.value_or(1) == 1) {
     return ExecuteThen(engine, call, command, read);
   }
-  if (engine->Info().level >= kLevelOfGuards) {
-    return UpdateGroupUnlessReordered(engine, call, command, read);
-  }
-  UpdateGroupAndWarn(engine, call, command, response->mutable_warnings(), read);
+  UpdateGroupLimit(engine, call, command, response->mutable_warnings(), read);
 }
 
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,

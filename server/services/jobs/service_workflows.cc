@@ -72,7 +72,7 @@ void FindGuardOfSend(Engine* engine, rpc::Call* call, const AddressedJob& job,
 ExecuteDone RejectMissingJob(rpc::Call* call, const WarningKind* guard, const std::string& queue,
                              ExecuteDone done) {
   return [=, done = std::move(done)](ExecuteResult result) mutable {
-    if (!result.status.ok() || result.outcome.code != OutcomeCode::kJobNotFound) {
+    if (!result.status.ok() || result.outcome.code != OutcomeCode::kWarningRejected) {
       return std::move(done)(std::move(result));
     }
     NoteWarning(*guard, queue);
@@ -111,7 +111,9 @@ void HoldfastService::SendMessage(rpc::Call* call, const v1::SendMessageRequest*
     const auto start = [engine, call, request, command, parts, answer](const WarningKind* guard) {
       if (guard == nullptr) return engine->Execute(command, answer, ClientOf(call));
       Command plain = command;
-      std::get<SendCommand>(plain.body).follow_ups.clear();
+      auto& send = std::get<SendCommand>(plain.body);
+      send.follow_ups.clear();
+      send.rejects_missing = true;
       engine->Execute(plain, RejectMissingJob(call, guard, request->key().queue(), answer),
                       ClientOf(call));
     };
