@@ -151,6 +151,12 @@ inline constexpr WarningKind kWarnIronHeadersMissing = {
     "The queue has subscribers that were set through another protocol, so its pushes "
     "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
     "one call, or run holdfast queue set with --push-ironmq."};
+inline constexpr WarningKind kWarnTokenProtectsNothing = {
+    "token_protects_nothing", "0.6.0", true, false, true,
+    "This node does not require tokens, so a client without one could still read and "
+    "delete all jobs. Restart every node with --auth required, and create the first "
+    "token with --data-dir. To move clients to tokens one at a time, set --auth "
+    "optional."};
 inline constexpr WarningKind kWarnSettledLate = {
     "settled_late", "0.5.0", true, false, false,
     "A worker of the basic API settled a job after its lease had ended, so the job "
@@ -407,6 +413,7 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnCopyIgnoresSqsSettings,
     &kWarnIronAlertsIgnored,
     &kWarnIronHeadersMissing,
+    &kWarnTokenProtectsNothing,
     &kWarnSettledLate,
     &kWarnLeaseExpired,
     &kWarnWorkerWithoutCredits,

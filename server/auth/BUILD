@@ -13,6 +13,7 @@ holdfast_package(
         "//base:metrics_text",
         "//base:monotonic_time",
         "//base:pure",
+        "//base/warnings",
         "//proto:methods",
         "//proto/holdfast/auth/v1:auth",
         "//proto/holdfast/push/v1:push",

@@ -21,6 +21,7 @@ enum class Mode : uint8_t {
 
 struct AuthOptions {
   Mode mode = Mode::kOptional;
+  bool is_mode_explicit = false;
   std::string jwt_keys = {};    // the file or URL of a JWKS; "": discovery finds it
   std::string jwt_issuer = {};  // "": JWTs are refused
   std::string jwt_audience = "holdfast";

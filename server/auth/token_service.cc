@@ -9,6 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/logging.h"
 #include "base/printable.h"
+#include "base/warnings/warning_table.h"
+#include "server/api/call_warnings.h"
 #include "server/api/failure.h"
 #include "server/auth/calendar.h"
 #include "server/auth/caller.h"
@@ -170,6 +172,16 @@ std::optional<Failure> TokenService::CheckSqsToken(const v1::Token& token,
   return std::nullopt;
 }
 
+std::optional<Failure> TokenService::GuardFirstToken(const rpc::Call* call) const {
+  if (store_->has_had_tokens() || gatekeeper_->is_required() ||
+      gatekeeper_->settings().is_mode_explicit) {
+    return std::nullopt;
+  }
+  CallWarnings warnings(call, engine_->Info().level);
+  warnings.Add(kWarnTokenProtectsNothing, "");
+  return warnings.Rejection();
+}
+
 void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* request,
                                v1::CreateTokenResponse* response) {
   AsAdmin(call, [this, call, request, response] {
@@ -189,6 +201,7 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
       response->set_secret(NewSecret());
       stored.set_digest(DigestOf(response->secret()));
     }
+    if (const auto failure = GuardFirstToken(call)) return call->Finish(failure->ToGrpc());
     if (store_->entries().size() >= TokenStore::kTokensMax) {
       return MakeRoom(call,
                       [this, call, request, response] { CreateToken(call, request, response); });

@@ -45,6 +45,8 @@ class TokenService final : public rpc::Service {
   TokenStore::Written FinishWhenSpread(rpc::Call* call, Trouble on_conflict,
                                        std::function<void()> finish);
   std::optional<Failure> CheckSqsToken(const v1::Token& token, const Caller& creator) const;
+  // Creating the first token does not close a node, although its creator may expect that.
+  std::optional<Failure> GuardFirstToken(const rpc::Call* call) const;
 
   Engine* const engine_;
   TokenStore* const store_;

@@ -141,6 +141,7 @@ absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
   auth::AuthOptions settings = member->process.auth_settings;
   settings.mode =
       RequiresTokens(*member->data.security) ? auth::Mode::kRequired : auth::Mode::kOptional;
+  settings.is_mode_explicit = config.auth_is_explicit;
   auth::Auth::Options options = {.settings = settings,
                                  .data_dir = member->data.dir->path(),
                                  .engine = member->engine->router(),

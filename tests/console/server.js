@@ -46,6 +46,7 @@ export class Server extends Node {
   async call(method, request) {
     const headers = {
       'Content-Type': 'application/json',
+      'Holdfast-Accept': 'token_protects_nothing',
       ...(this.token && { Authorization: `Bearer ${this.token}` }),
     };
     const response = await fetch(`${this.url}v1/${method}`, {

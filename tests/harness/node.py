@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -16,6 +17,8 @@ from tests.harness import ports
 from tests.harness.process import Process, StrPath, run
 from tests.harness.wait import PATIENCE_S
 
+# Most tests of permissions set up their queues without a token, so their node stays open.
+ACCEPT_OPEN_NODE = {"HOLDFAST_ACCEPT": "token_protects_nothing"}
 _LISTS_HEALTH = re.compile(r"^  ([a-z-]+, )*health\b", re.MULTILINE)
 
 
@@ -104,6 +107,8 @@ class Node(Process):
     def cli(self, *arguments: object, **options: Any) -> subprocess.CompletedProcess[str]:
         """Runs a client command against this node. `options` are those of process.run()."""
         endpoint = {"HOLDFAST_ENDPOINT": self.address}
+        if ("token", "create") in itertools.pairwise(arguments):
+            endpoint |= ACCEPT_OPEN_NODE
         options["env"] = endpoint | self.client_env | options.get("env", {})
         return run(self.binary, *arguments, **options)
 

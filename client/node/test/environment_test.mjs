@@ -49,7 +49,8 @@ before(async () => {
     SERVER_NAME: 'localhost',
   };
   setVariables({ ...variables, ENDPOINT: node.endpoint });
-  token = String(execFileSync(binary, ['token', 'create', 'root', '--allow=admin'])).trim();
+  const create = ['token', 'create', 'root', '--accept=token_protects_nothing'];
+  token = String(execFileSync(binary, create)).trim();
   variables.TOKEN = `${token}\r\n`;
 });
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from tests.api.http.http_node import HOLDFAST, JSON, Node
 from tests.harness.cluster import member_settings
+from tests.harness.node import ACCEPT_OPEN_NODE
 from tests.harness.process import temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -45,6 +46,7 @@ class ManagedNode(Node):
 
     def run(self, line: str, code: int = 0, stdin: int = subprocess.DEVNULL, **env: str) -> str:
         """Runs a client command. Returns its output, or its errors if it is expected to fail."""
+        env = ACCEPT_OPEN_NODE | env
         result = subprocess.run(self.client_line(*line.split()), stdin=stdin, env=env, text=True,
                                 capture_output=True, timeout=PATIENCE_S, check=False)
         self._test.assertEqual(result.returncode, code, f"{line}: {result.stdout}{result.stderr}")

@@ -67,6 +67,18 @@ class Defaults(unittest.TestCase):
         restart(node, auth=None, tokens_dir=None).wait_ready().cli("queue", "list")
         self.assertFalse((node.data / "security.json").exists())
 
+    def test_first_token_is_guarded_on_a_node_that_is_open_only_by_default(self) -> None:
+        def create(node: Node, code: int) -> str:
+            return node.cli("token", "create", "root", "--data-dir", node.data,
+                            env={"HOLDFAST_ACCEPT": ""}, codes=[code]).stderr
+
+        node = self.start(shards=1).wait_ready()
+        self.assertRegex(create(node, 1), r"--auth required.*\[token_protects_nothing\]")
+        self.assertNotIn("root", node.cli("token", "list").stdout)
+        create(restart(node, auth="required").wait_ready(), 0)
+        create(self.start(shards=1, auth="optional").wait_ready(), 0)
+        create(self.start(data_dir=self.level_9_data()).wait_ready(), 0)
+
     def test_issuer_requires_tokens(self) -> None:
         (self.folder / "jwks").write_text('{"keys": []}')
         node = self.start(shards=1, jwt_issuer="idp", jwt_keys=self.folder / "jwks").wait_ready()

@@ -24,7 +24,7 @@ UNKNOWN = "UNAUTHENTICATED"
 
 class Identities(InFolder):
     def test_optional_mode_serves_anonymous_clients_and_guards_tokens(self) -> None:
-        node = SecuredNode(self, auth=None)
+        node = SecuredNode(self, auth="optional")
         node.wait_ready()
         self.assertEqual(node.grpc("for-a-proxy").code("ListQueues"), "OK")
         self.assertRegex(node.beanstalk().put("oauth refresh"), "INSERTED [1-9]")

@@ -125,7 +125,7 @@ class ClusterTest(InFolder):
         for node in nodes:
             node.client = None
             node.wait_ready()
-        admin = nodes[0].text("token create root").strip()
+        admin = nodes[0].text("token create root --accept token_protects_nothing").strip()
         good, doomed = (nodes[0].text(f"token create {name} --allow enqueue:*", token=admin).strip()
                         for name in ("good", "doomed"))
         self.turn_tls_on(nodes, good)

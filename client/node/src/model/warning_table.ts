@@ -235,6 +235,15 @@ export const WARNING_KINDS = {
       "lack IronMQ's headers and the messages' push_headers. Name all subscribers in " +
       "one call, or run holdfast queue set with --push-ironmq.",
   },
+  token_protects_nothing: {
+    fromServer: true,
+    rejectable: false,
+    guard: true,
+    text: "This node does not require tokens, so a client without one could still read and " +
+      "delete all jobs. Restart every node with --auth required, and create the first " +
+      "token with --data-dir. To move clients to tokens one at a time, set --auth " +
+      "optional.",
+  },
   settled_late: {
     fromServer: true,
     rejectable: false,

@@ -141,7 +141,7 @@ test("calls and renewals trust the system's CAs, beside those of Node", async ()
 });
 
 test('a worker outlives its token if it can get another', async (t) => {
-  const root = holdfast('token', 'create', 'root', '--allow=admin');
+  const root = holdfast('token', 'create', 'root', '--accept=token_protects_nothing');
   process.env.HOLDFAST_TOKEN = root.trim();
   let token = holdfast('token', 'create', 'old', '--allow=work:rotate');
   let connections = 0;

@@ -66,7 +66,7 @@ async function atQuota(t, jobOptions) {
       .toString()
       .trim();
   };
-  const root = create(['root', '--allow=admin']);
+  const root = create(['root', '--allow=admin', '--accept=token_protects_nothing']);
   const limits = ['--allow=work:*,enqueue:*,inspect:*', '--max-stored-jobs=30'];
   const token = create(['shop', ...limits], { ...process.env, HOLDFAST_TOKEN: root });
   const [admin, hf] = [root, token].map((one) => new Client(endpoints, { token: one }));

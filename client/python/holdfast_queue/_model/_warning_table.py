@@ -154,6 +154,12 @@ WARNING_KINDS = {
         "The queue has subscribers that were set through another protocol, so its pushes "
         "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
         "one call, or run holdfast queue set with --push-ironmq."),
+    "token_protects_nothing": WarningKind(
+        True, False, True,
+        "This node does not require tokens, so a client without one could still read and "
+        "delete all jobs. Restart every node with --auth required, and create the first "
+        "token with --data-dir. To move clients to tokens one at a time, set --auth "
+        "optional."),
     "settled_late": WarningKind(
         True, False, False,
         "A worker of the basic API settled a job after its lease had ended, so the job "

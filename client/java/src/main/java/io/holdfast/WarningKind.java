@@ -116,6 +116,11 @@ enum WarningKind {
       "The queue has subscribers that were set through another protocol, so its pushes "
           + "lack IronMQ's headers and the messages' push_headers. Name all subscribers in "
           + "one call, or run holdfast queue set with --push-ironmq."),
+  TOKEN_PROTECTS_NOTHING("token_protects_nothing", true, false, true,
+      "This node does not require tokens, so a client without one could still read and "
+          + "delete all jobs. Restart every node with --auth required, and create the first "
+          + "token with --data-dir. To move clients to tokens one at a time, set --auth "
+          + "optional."),
   SETTLED_LATE("settled_late", true, false, false,
       "A worker of the basic API settled a job after its lease had ended, so the job "
           + "could have run twice. Keep the Reserve call open until its jobs are settled, and"

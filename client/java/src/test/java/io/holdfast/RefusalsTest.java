@@ -72,6 +72,7 @@ class RefusalsTest extends WithNode {
     command.command().addAll(List.of(arguments));
     command.environment().put("HOLDFAST_ENDPOINT", at.endpoint());
     command.environment().put("HOLDFAST_TOKEN", admin);
+    command.environment().put("HOLDFAST_ACCEPT", "token_protects_nothing");
     Process process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
     assertEquals(0, process.waitFor());
     return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
