@@ -24,6 +24,7 @@
 #include "server/config/push_allow.h"
 #include "server/config/push_proxy.h"
 #include "server/daemon/drill_mark.h"
+#include "server/daemon/serve_safeguards.h"
 #include "server/net/http_client/push_trust.h"
 #include "server/net/http_client/push_url.h"
 #include "server/net/tls/pem.h"
@@ -153,10 +154,12 @@ absl::Status MakePushers(const ServeConfig& config, ServedServices* services) {
   services->push_sender = std::make_unique<HttpPushSender>(std::move(options));
   const uint32_t shards = services->member.engine->options().shards;
   const auto servers = std::make_shared<SharedServers>();
+  const ReportedPaths paths =
+      RequiresTokens(*services->data.security) ? ReportedPaths::kNone : ReportedPaths::kWithoutKeys;
   for (uint32_t shard = 0; shard < shards; ++shard) {
     services->pushers.push_back(std::make_unique<Pusher>(
         services->member.engine->shard(ShardId(shard))->works(), services->member.metered.get(),
-        services->push_sender.get(), services->process.memory.push_bytes / shards, servers));
+        services->push_sender.get(), services->process.memory.push_bytes / shards, servers, paths));
   }
   return absl::OkStatus();
 }

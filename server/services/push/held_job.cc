@@ -394,7 +394,8 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
     entry->delay = kUnreportedDelay;
   } else {
     const PushSource source = {.job = job_, .payload = payload_.bytes, .queue = route_->queue};
-    auto reports = EncodeErrorReports(source, settings, *statuses, report_bytes_max);
+    auto reports =
+        EncodeErrorReports(source, settings, *statuses, report_bytes_max, route_->reported_paths);
     entry->step = reports.empty() ? PushStep::kGiveUp : PushStep::kDiscard;
     for (std::string& report : reports) entry->follow_ups.push_back(std::move(report));
   }

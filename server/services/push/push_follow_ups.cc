@@ -96,24 +96,23 @@ std::string QuotedForReport(std::string_view text) {
   return quoted + '"';
 }
 
-// The error queue's readers may lack any permission for the job's queue. IronMQ's clients expect
-// the URL, so only one whose path seems to have a key becomes a label.
-std::string WithoutPathKey(const std::string& text) {
+std::string NameForReport(const std::string& text, ReportedPaths paths) {
   const UrlParts url = SplitUrl(text);
   const bool has_secret =
       !url.credentials().empty() || text.find('?') != std::string::npos || HasKeyInPath(url);
-  return has_secret ? SubscriberLabel(text) : text;
+  return has_secret || paths == ReportedPaths::kNone ? SubscriberLabel(text) : text;
 }
 
-std::string ReportedUrlOf(const PushSubscriber& subscriber) {
+std::string ReportedUrlOf(const PushSubscriber& subscriber, ReportedPaths paths) {
   if (subscriber.url.empty()) return "ironmq:///" + subscriber.queue;
   const UrlParts url = SplitUrl(subscriber.url);
-  return WithoutPathKey(url.origin().append(url.path));
+  return NameForReport(url.origin().append(url.path), paths);
 }
 
-std::string ReportedSubscriber(const PushSubscriber& subscriber, const SubscriberStatus& status) {
-  return absl::StrCat("{\"name\":", QuotedForReport(WithoutPathKey(status.name)),
-                      ",\"url\":", QuotedForReport(ReportedUrlOf(subscriber)),
+std::string ReportedSubscriber(const PushSubscriber& subscriber, const SubscriberStatus& status,
+                               ReportedPaths paths) {
+  return absl::StrCat("{\"name\":", QuotedForReport(NameForReport(status.name, paths)),
+                      ",\"url\":", QuotedForReport(ReportedUrlOf(subscriber, paths)),
                       ",\"code\":", status.status_code,
                       ",\"msg\":", QuotedForReport(status.message), "}");
 }
@@ -189,7 +188,8 @@ bool MaySkipPushCopy(const PushSource& source, const PushSettings& settings,
 }
 
 std::vector<std::string> EncodeErrorReports(const PushSource& source, const PushSettings& settings,
-                                            const PushStatuses& statuses, size_t bytes_max) {
+                                            const PushStatuses& statuses, size_t bytes_max,
+                                            ReportedPaths paths) {
   if (!IsValidQueueName(settings.error_queue)) return {};
   const absl::StatusOr<PayloadView> payload = DecodePayload(source.payload);
   if (!payload.ok()) return {};
@@ -200,7 +200,7 @@ std::vector<std::string> EncodeErrorReports(const PushSource& source, const Push
   for (size_t place = 0; place < statuses.subscribers.size(); ++place) {
     const SubscriberStatus& status = statuses.subscribers[place];
     if (status.state != SubscriberState::kFailed) continue;
-    failed.push_back(ReportedSubscriber(settings.subscribers[place], status));
+    failed.push_back(ReportedSubscriber(settings.subscribers[place], status, paths));
   }
   const size_t each = settings.mode == PushMode::kUnicast ? failed.size() : 1;
   JobSpec spec;

@@ -25,6 +25,13 @@ namespace holdfast {
 inline constexpr std::string_view kPushPathAttribute = "push-path";  // names, with commas
 inline constexpr uint32_t kPushHopsMax = 8;
 
+// An error report has one body for all its readers, who may lack any permission for the job's
+// queue.
+enum class ReportedPaths : bool {
+  kNone,         // every URL with a path becomes a label
+  kWithoutKeys,  // only one whose path seems to have a key does. For a node that is open anyway
+};
+
 // The job that is pushed.
 struct PushSource {
   const Job& job;
@@ -51,7 +58,8 @@ bool MaySkipPushCopy(const PushSource& source, const PushSettings& settings,
 // become U+FFFD. URLs lose their credentials and queries. Empty if the job must be buried instead.
 // REQUIRES: the statuses are aligned with the settings.
 std::vector<std::string> EncodeErrorReports(const PushSource& source, const PushSettings& settings,
-                                            const PushStatuses& statuses, size_t bytes_max);
+                                            const PushStatuses& statuses, size_t bytes_max,
+                                            ReportedPaths paths);
 
 }  // namespace holdfast
 

@@ -35,8 +35,10 @@ class PushFollowUpsTest : public ::testing::Test {
   static PayloadView PayloadIn(const std::string& job) {
     return *DecodePayload(DecodeAddressedJob(job)->payload);
   }
-  std::vector<std::string> Reports(const PayloadView& payload, size_t bytes_max = 1 << 20) const {
-    return EncodeErrorReports({job_, Encoded(payload), "q"}, settings_, statuses_, bytes_max);
+  std::vector<std::string> Reports(const PayloadView& payload, size_t bytes_max = 1 << 20,
+                                   ReportedPaths paths = ReportedPaths::kWithoutKeys) const {
+    return EncodeErrorReports({job_, Encoded(payload), "q"}, settings_, statuses_, bytes_max,
+                              paths);
   }
 
   Job job_;
@@ -125,6 +127,12 @@ TEST_F(PushFollowUpsTest, ReportOmitsAPathThatHasAKey) {
   const std::string label = SubscriberLabel(url);
   EXPECT_NE(PayloadIn(reports[0]).body.find(R"({"name":")" + label + R"(","url":")" + label + '"'),
             std::string::npos);
+}
+
+TEST_F(PushFollowUpsTest, ReportOfASecuredNodeHasNoPath) {
+  statuses_.subscribers[0].name = settings_.subscribers[0].url = "https://chat.test/plainword";
+  const std::vector<std::string> reports = Reports({}, 1 << 20, ReportedPaths::kNone);
+  EXPECT_EQ(PayloadIn(reports[0]).body.find("plainword"), std::string::npos);
 }
 
 TEST_F(PushFollowUpsTest, ReportFitsTheLimitWhateverTheBody) {

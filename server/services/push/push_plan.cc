@@ -324,9 +324,10 @@ PushFailure NoteRefusedCopy(const PushCase& push, std::string_view why, Subscrib
   CountPushTry(push, status);
   CountFinalPushFailure(status);
   status->message = PushExcerpt(why, kStatusMessageBytesMax);
-  return {.subscriber = status->name,
+  const std::string label = SubscriberLabel(status->name);
+  return {.subscriber = label,
           .type = "No copy",
-          .message = absl::StrCat("No copy for ", status->name, ": ", status->message)};
+          .message = absl::StrCat("No copy for ", label, ": ", status->message)};
 }
 
 std::optional<PushFailure> ExpireAcceptance(const PushCase& push, SubscriberStatus* status) {

@@ -18,6 +18,7 @@
 #include "queue/model/queue_options.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/services/push/push_board.h"
+#include "server/services/push/push_follow_ups.h"
 #include "server/services/push/server_turns.h"
 #include "server/services/push/subscriber_gate.h"
 #include "server/services/push/waiting_line.h"
@@ -151,6 +152,7 @@ struct PushRoute {
   uint64_t version = 0;
   std::shared_ptr<const PushSettings> settings = nullptr;
   std::vector<std::shared_ptr<PushLine>> lines = {};  // in the order of the subscribers
+  ReportedPaths reported_paths = ReportedPaths::kNone;
 };
 
 }  // namespace holdfast

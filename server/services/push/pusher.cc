@@ -25,12 +25,13 @@ namespace holdfast {
 class PushWork final : private LeaderWork {
  public:
   PushWork(LeaderWorkHost* host, Engine* engine, PushSender* sender, uint64_t held_bytes,
-           std::shared_ptr<SharedServers> servers)
+           std::shared_ptr<SharedServers> servers, ReportedPaths reported_paths)
       : host_(host),
         loop_(host->loop()),
         engine_(engine),
         sender_(sender),
-        servers_(servers != nullptr ? std::move(servers) : std::make_shared<SharedServers>()) {
+        servers_(servers != nullptr ? std::move(servers) : std::make_shared<SharedServers>()),
+        reported_paths_(reported_paths) {
     shares_.LimitBytes(held_bytes);
   }
 
@@ -100,6 +101,7 @@ class PushWork final : private LeaderWork {
                                 .servers = servers_.get(),
                                 .shares = &shares_,
                                 .board = &board_,
+                                .reported_paths = reported_paths_,
                                 .watchers = &watchers_};
     parts.on_finished = [this, number] {
       queues_.erase(number);
@@ -123,6 +125,7 @@ class PushWork final : private LeaderWork {
   Engine* const engine_;
   PushSender* const sender_;
   const std::shared_ptr<SharedServers> servers_;
+  const ReportedPaths reported_paths_;
 
   bool is_added_ = false;
   const uint64_t* changes_ = nullptr;  // the machine's; nullptr: it does not lead
@@ -140,8 +143,9 @@ class PushWork final : private LeaderWork {
 };
 
 Pusher::Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender, uint64_t held_bytes,
-               std::shared_ptr<SharedServers> servers)
-    : work_(std::make_unique<PushWork>(host, engine, sender, held_bytes, std::move(servers))) {}
+               std::shared_ptr<SharedServers> servers, ReportedPaths reported_paths)
+    : work_(std::make_unique<PushWork>(host, engine, sender, held_bytes, std::move(servers),
+                                       reported_paths)) {}
 
 Pusher::~Pusher() = default;
 

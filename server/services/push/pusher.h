@@ -13,6 +13,7 @@
 
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
+#include "server/services/push/push_follow_ups.h"
 #include "server/services/push/push_monitor.h"
 #include "server/services/push/push_sender.h"
 #include "server/services/push/server_turns.h"
@@ -25,7 +26,8 @@ class Pusher {
  public:
   // `held_bytes` can lower the budget of HeldShares. A node's pushers should share `servers`.
   Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender, uint64_t held_bytes = UINT64_MAX,
-         std::shared_ptr<SharedServers> servers = nullptr);
+         std::shared_ptr<SharedServers> servers = nullptr,
+         ReportedPaths reported_paths = ReportedPaths::kNone);
   ~Pusher();
   Pusher(const Pusher&) = delete;
   Pusher& operator=(const Pusher&) = delete;

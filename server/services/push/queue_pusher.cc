@@ -131,7 +131,8 @@ void QueuePusher::Configure(const PushRow& push) {
       PushRoute{.queue = name_,
                 .version = push.version,
                 .settings = std::make_shared<const PushSettings>(
-                    DecodePushSettings(push.settings).value_or(PushSettings()))});
+                    DecodePushSettings(push.settings).value_or(PushSettings())),
+                .reported_paths = parts_.reported_paths});
   for (const PushSubscriber& subscriber : route->settings->subscribers) {
     PushLine& line = *route->lines.emplace_back(LineFor(subscriber));
     if (subscriber.queue.empty()) {

@@ -53,6 +53,7 @@ class QueuePusher : public std::enable_shared_from_this<QueuePusher> {
     SharedServers* servers = nullptr;
     HeldShares* shares = nullptr;
     PushBoard* board = nullptr;
+    ReportedPaths reported_paths = ReportedPaths::kNone;
     // It is in this list while a subscriber waits, if there is room. Each gets NoteResume after
     // each entry, because a pause that has run out looks like a resume afterwards.
     std::vector<QueuePusher*>* watchers = nullptr;

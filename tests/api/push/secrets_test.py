@@ -96,6 +96,18 @@ class SecretsTest(unittest.TestCase):
         self.assertRegex(letter, LABEL)
         self.assertNotRegex(letter, SECRETS)
 
+    def test_error_report_of_a_node_that_requires_tokens_shows_no_path(self) -> None:
+        node = Node(self, auth="required").wait_ready()
+        node.client_env["HOLDFAST_TOKEN"] = node.cli(
+            "token", "create", "admin", "--data-dir", node.data).stdout.strip()
+        self.receiver.answer = lambda _: (500, {}, b"")
+        node.cli("queue", "set", "chat", "--push", f"http://{self.host}/private",
+                 "--push-error-queue=errors", "--max-attempts=1")
+        node.cli("enqueue", "chat", "x")
+        report = node.cli("work", "errors", "--max-jobs=1", "--", "cat").stdout
+        self.assertEqual(len(re.findall(LABEL, report)), 2)
+        self.assertNotRegex(report, SECRETS)
+
     def test_record_of_an_acknowledged_job_shows_the_label(self) -> None:
         self.receiver.answer = lambda _: (202, {}, b"")
         self.subscribe(PATH)
