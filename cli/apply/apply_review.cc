@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <utility>
 
@@ -18,7 +17,6 @@
 #include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/push_codec.h"
-#include "server/net/http_client/push_url.h"
 #include "server/services/push/rpc/push_messages.h"
 #include "server/services/push/settings/subscriber_warnings.h"
 #include "server/services/schedule/schedule_messages.h"
@@ -75,31 +73,12 @@ PushSubscriber ReviewedSubscriberOf(const std::string& queue, const push::v1::Su
 // The stored subscribers whose loss or narrower filter the file's author may not know of.
 PushSettings GuardedSubscribers(const std::string& queue, const push::v1::PushSettings& stored,
                                 const PushSettings& after, const AppliedSettings& applied) {
-  const auto is_new_url = [&stored](const PushSubscriber& each) {
-    return !each.url.empty() && std::none_of(stored.subscribers().begin(),
-                                             stored.subscribers().end(), [&each](const auto& old) {
-                                               return old.url() == each.url ||
-                                                      old.name() == each.name;
-                                             });
-  };
-  const auto host_of = [](const std::string& url) {
-    return ParsePushUrl(url).value_or(PushUrl()).authority;
-  };
-  std::map<std::string, int> new_urls;  // by host
-  for (const PushSubscriber& each : after.subscribers) {
-    if (is_new_url(each)) ++new_urls[host_of(each.url)];
-  }
   PushSettings guarded;
   for (const push::v1::Subscriber& old : stored.subscribers()) {
     const bool stays = std::ranges::any_of(after.subscribers, [&old](const PushSubscriber& each) {
       return each.queue == old.queue() && (each.url == old.url() || each.name == old.name());
     });
-    if (applied.Has(SettingOfSubscriber(old))) {
-      // The default name is the URL, so an edit of the URL changes both. Another host is more
-      // likely another service.
-      const bool is_unnamed = !old.url().empty() && old.name().find("://") != std::string::npos;
-      if (stays || (is_unnamed && new_urls[host_of(old.url())]-- > 0)) continue;
-    }
+    if (stays && applied.Has(SettingOfSubscriber(old))) continue;
     guarded.subscribers.push_back(ReviewedSubscriberOf(queue, old));
   }
   return guarded;

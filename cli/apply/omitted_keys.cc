@@ -14,6 +14,8 @@
 namespace holdfast {
 namespace {
 
+constexpr std::string_view kVisibilityFileKey = "labels.holdfast:sqs:VisibilityTimeout";
+
 // A file that has the second key of a pair has also decided the first.
 constexpr std::pair<std::string_view, const char*> kKeysDecidedByOthers[] = {
     {"group-max-reserved", "group-ordered"},
@@ -26,7 +28,7 @@ constexpr std::pair<std::string_view, const char*> kKeysDecidedByOthers[] = {
     {"ttl", "MessageRetentionPeriod"},
     {"dead-letter-queue", "RedrivePolicy"},
     {"max-attempts", "RedrivePolicy"},
-    {"labels.holdfast:sqs:VisibilityTimeout", "default-lease"},
+    {kVisibilityFileKey, "default-lease"},
 };
 
 constexpr std::string_view kSqsLabelKeys = "labels.holdfast:sqs:";
@@ -91,7 +93,10 @@ std::vector<std::string> OmittedKeysOf(const ApplyStep& step, const YamlNode& se
     if (!before.has_value() || SectionDecidesKey(section, key)) continue;
     const bool is_nested = key.find_first_of(".[") != std::string::npos;
     const bool is_in_map = key.starts_with("attributes.") || key.starts_with("labels.");
-    if (is_nested && (!is_in_map || after.has_value())) continue;
+    // The key sqs gives this label a default, so a new value need not come from the file.
+    const bool is_reset =
+        !after.has_value() || (key == kVisibilityFileKey && section.Find("sqs") != nullptr);
+    if (is_nested && !(is_in_map && is_reset)) continue;
     if (IsFormerDefault(section, difference)) continue;
     if (!applied.Has({SectionNameOfStep(step), key, *before})) keys.push_back(key);
   }
@@ -106,6 +111,7 @@ void NoteAppliedKeys(const ApplyStep& step, const YamlNode& section, const YamlN
     const std::string label = key.substr(key.find('.') + 1);
     const bool is_kept =
         key.starts_with("labels.") && section.Find("sqs") == nullptr &&
+        !SectionDecidesKey(section, key) &&
         (labels == nullptr || std::ranges::count(labels->children, label, &YamlNode::key) == 0);
     if (is_kept || key.starts_with("subscribers[")) continue;
     applied->Add({SectionNameOfStep(step), key, after.value_or("")});

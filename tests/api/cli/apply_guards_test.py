@@ -164,6 +164,16 @@ class OriginTest(GuardCase):
         sqs(self.node, "SetQueueAttributes", QueueUrl=url, Attributes={"DelaySeconds": "5"})
         self.assert_guarded(OMITTED, {"s": {"sqs": {}}})
 
+    def test_visibility_timeout_of_another_origin_is_guarded(self) -> None:
+        """With 60 or 0, only a label differs from a queue without settings."""
+        for seconds in "60", "0":
+            name = f"s{seconds}"
+            sqs(self.node, "CreateQueue", QueueName=name, Attributes={"VisibilityTimeout": seconds})
+            self.assertIn("VisibilityTimeout", self.assert_guarded(OMITTED, {name: {"sqs": {}}}))
+        for own in {"sqs": {"VisibilityTimeout": 60}}, {"default-lease": "60s", "sqs": {}}:
+            self.assert_quiet({"own": own})
+            self.assert_quiet({"own": {"sqs": {}}})
+
     def test_file_takes_over_the_settings_that_it_declares(self) -> None:
         self.cli("queue", "set", "q", "--max-jobs", 9, "--max-reserved", 2)
         self.assert_matches({"q": {"max-jobs": 9, "max-reserved": 2}})
@@ -183,11 +193,9 @@ class OriginTest(GuardCase):
         self.assert_quiet({"q": pushing({"queue": "billing"})})
         self.assertIn("removes billing.", self.assert_guarded(
             "subscriber_removed", {"q": pushing({"queue": "audit"})}))
-        self.assert_quiet({"q": pushing({"url": f"{HOOK}typo"})}, "--prune", "--force")
-        self.assert_quiet({"q": pushing({"url": f"{HOOK}right"})})
-        self.assert_guarded("subscriber_removed", {"q": pushing({"url": "http://127.0.0.2:9/b"})})
-        ours = {"url": f"{HOOK}right"}
-        self.assert_quiet({"q": pushing(ours)}, "--prune", "--force")
+        self.assert_quiet({"q": pushing({"url": f"{HOOK}first"})}, "--prune", "--force")
+        ours = {"url": f"{HOOK}second"}
+        self.assert_guarded("subscriber_removed", {"q": pushing(ours)})
         self.cli("push", "subscribe", "q", f"{HOOK}theirs")
         self.assert_guarded("subscriber_removed", {"q": pushing(ours, {"url": f"{HOOK}new"})})
         self.assert_quiet({"q": pushing({**ours, "name": "a"}, {"url": f"{HOOK}new"})})

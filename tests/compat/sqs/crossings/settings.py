@@ -143,7 +143,7 @@ class Leases(SettingsCase):
             self.assertEqual(self.options(url)["group_balance"], "0")
             self.set_lease(url, "60s")
             self.assertEqual(self.options(url)["labels"], {LABEL: "60"})
-        self.apply_twice(declared, HOLDFAST_TOKEN=token)
+        self.apply_twice(declared, HOLDFAST_TOKEN=token, **MAY_RESET)
         self.assertEqual(self.options(slow), self.options(self.create(VisibilityTimeout=600)))
 
     def test_creating_again_with_the_default_succeeds_for_a_native_queue(self) -> None:
