@@ -30,7 +30,8 @@ std::vector<HttpRoute> IronRoutes(ServedMember* member, const GrpcServer* grpc,
                         .body_bytes_max = grpc->Info().body_bytes_max(),
                         .is_own_host = std::move(is_own_host),
                         .is_draining = [grpc] { return grpc->is_draining(); },
-                        .count_replicas = [member] { return CountIronReplicas(*member); }});
+                        .count_replicas = [member] { return CountIronReplicas(*member); },
+                        .workers = &member->process.workers});
   route.error = &iron::ErrorReply;
   std::vector<HttpRoute> routes = {route};
   for (const char* const prefix : iron::kOldPathPrefixes) routes.emplace_back(route).path = prefix;

@@ -36,6 +36,7 @@ HttpRoute SqsApiRoute(const ServeConfig& config, ServedServices* services, const
   api.engine = services->member.metered.get();
   api.gatekeeper = services->process.auth->gatekeeper();
   api.move_tasks = services->manager->move_tasks();
+  api.workers = &services->process.workers;
   api.body_bytes_max = config.body_bytes_max;
   api.pending_bytes_max = services->process.memory.http_bytes / 2;
   api.cluster_id = services->data.dir->identity().cluster.cluster_id;

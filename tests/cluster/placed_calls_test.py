@@ -68,7 +68,7 @@ class PlacedCallsTest(unittest.TestCase):
         self.assertEqual(holder.ask("reserve"), f"RESERVED {held} 4\r\nbody")
         for check in (self.check_metrics, self.check_overview, self.check_failures_and_task,
                       self.check_schedule, self.check_push, self.check_beanstalk, self.check_iron,
-                      self.check_history, self.check_tokens):
+                      self.check_history, self.check_topic, self.check_tokens):
             with self.subTest(check.__name__):
                 check()
         # Leaders end the leases of a node that they have not heard for 10 s.
@@ -136,6 +136,23 @@ class PlacedCallsTest(unittest.TestCase):
         self.assertEqual(receiver.wait_for(1)[0].body, b"hello")
         wait_until(lambda: self.node.post("Push/GetPushStatus", 200, job_id=job)
                    ["statuses"][0].get("status_code") == 202)
+
+    def check_topic(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        worker = Beanstalk(self, self.node, "topic")
+        self.assertEqual(worker.ask("reserve-with-timeout 0"), "TIMED_OUT")
+        subscribe = ("queue", "set", "topic", "--push-concurrency=1", "--push-timeout=600s",
+                     "--push", f"http://127.0.0.1:{silent.getsockname()[1]}/")
+        self.assertIn("[work_queue_becomes_topic]",
+                      self.others[0].cli(*subscribe, codes=[1]).stderr)
+        self.node.cli(*subscribe, "--accept=work_queue_becomes_topic")
+        self.node.call("Enqueue", queue="topic", jobs=[{}] * 20)
+        self.assertEqual(worker.ask("reserve-with-timeout 0"), "TIMED_OUT")
+        for node in self.node, *self.others:
+            self.assertEqual(node.call("Reserve", queues=["topic"])["jobs"], [])
+        self.node.cli("push", "off", "topic", "--yes")
+        self.assertRegex(worker.ask("reserve"), "^RESERVED")
+        self.node.cli("queue", "delete", "topic", "--force")
 
     def check_beanstalk(self):
         producer, worker = Beanstalk(self, self.node, "tube"), Beanstalk(self, self.node, "tube")

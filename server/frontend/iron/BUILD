@@ -23,6 +23,7 @@ holdfast_package(
         "//server/frontend/json:tokens",
         "//server/net",
         "//server/net/http",
+        "//server/services/calls",
         "//server/services/push",
         "//server/services/push/http:rules",
         "//server/services/push/settings",

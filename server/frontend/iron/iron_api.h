@@ -16,9 +16,12 @@
 #include "server/engine/engine.h"
 #include "server/net/http/http_message.h"
 
-namespace holdfast::auth {
+namespace holdfast {
+class WorkerRegistry;
+namespace auth {
 class Gatekeeper;
-}  // namespace holdfast::auth
+}  // namespace auth
+}  // namespace holdfast
 
 namespace holdfast::iron {
 
@@ -34,6 +37,7 @@ struct ApiOptions {
   std::function<bool(const HttpRequest&)> is_own_host = nullptr;
   std::function<bool()> is_draining = nullptr;
   std::function<size_t()> count_replicas = nullptr;
+  WorkerRegistry* workers = nullptr;  // nullptr: polls are not noted
 };
 
 // Serves the paths that begin with one of these prefixes.

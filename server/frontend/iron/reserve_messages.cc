@@ -31,6 +31,7 @@
 #include "server/frontend/iron/handlers.h"
 #include "server/frontend/iron/reply.h"
 #include "server/frontend/iron/requests.h"
+#include "server/services/calls/worker_registry.h"
 #include "server/services/push/push_calls.h"
 
 namespace holdfast::iron {
@@ -138,6 +139,9 @@ class Reservation : public std::enable_shared_from_this<Reservation> {
     if (!body.ok()) return call_->Fail(body.status());
     body_ = *body;
     waits_until_ = MonotonicTime::Now() + body_.wait;
+    if (WorkerRegistry* const workers = call_->environment().options.workers) {
+      workers->NotePoll({&call_->queue(), 1});
+    }
     call_->engine()->Reserve(RequestFor(absl::ZeroDuration()),
                              [self = shared_from_this()](ExecuteResult result) {
                                if (result.status.ok() && result.outcome.grants.empty()) {

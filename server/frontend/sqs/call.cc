@@ -15,6 +15,7 @@
 #include "server/frontend/sqs/http_reply.h"
 #include "server/frontend/sqs/names.h"
 #include "server/frontend/sqs/other_services.h"
+#include "server/services/calls/worker_registry.h"
 
 namespace holdfast::sqs {
 namespace {
@@ -205,6 +206,8 @@ void Call::ListQueues(QueueListQuery query, QueryDone done) {
 // `done` may start the next reserve, or end the call, before the engine has returned this one's id.
 void Call::Reserve(ReserveRequest request, ExecuteDone done) {
   const CallPtr alive = shared_from_this();
+  if (WorkerRegistry* const workers = environment_->options.workers)
+    workers->NotePoll(request.queues);
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);

@@ -20,6 +20,7 @@
 
 namespace holdfast {
 class MoveTasks;
+class WorkerRegistry;
 namespace auth {
 class Gatekeeper;
 }  // namespace auth
@@ -49,6 +50,7 @@ struct ApiOptions {
   // The cluster's feature level. Below the newest one, each call takes a lock.
   std::function<FeatureLevel()> level = [] { return kNewestLevel; };
   MoveTasks* move_tasks = nullptr;
+  WorkerRegistry* workers = nullptr;  // nullptr: polls are not noted
 };
 
 // Serves every path.

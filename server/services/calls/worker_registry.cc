@@ -31,6 +31,7 @@ namespace {
 constexpr size_t kWorkerTextBytesMax = 255;
 constexpr size_t kWorkerQueuesMax = 32;
 constexpr size_t kGoneWorkersMax = 4096;
+constexpr size_t kPolledQueuesMax = 16'384;
 constexpr size_t kUnaryLeasesMax = 65'536;
 constexpr absl::Duration kGoneWorkerIsKeptFor = absl::Hours(1);
 constexpr absl::Duration kPollerIsActiveFor = absl::Minutes(1);
@@ -84,6 +85,8 @@ struct WorkerRegistry::Tables {
   std::map<Holder, Entry*> holders ABSL_GUARDED_BY(mutex);
   std::deque<UnaryLease> leases ABSL_GUARDED_BY(mutex);
   std::set<Entry*> stuck ABSL_GUARDED_BY(mutex);  // all are present
+  absl::flat_hash_map<std::string, MonotonicTime> last_polls ABSL_GUARDED_BY(mutex);  // by queue
+  MonotonicTime known_since ABSL_GUARDED_BY(mutex) = MonotonicTime::Now();
 
   void Record(Entry* entry, const WorkerReport& report) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     absl::MutexLock lock(&entry->mutex);
@@ -149,6 +152,27 @@ std::unique_ptr<WorkerPresence> WorkerRegistry::Arrive(const WorkerArrival& arri
   presence->Watches(arrival.queues);
   presence->Heard();
   return presence;
+}
+
+void WorkerRegistry::NotePoll(std::span<const std::string> queues) {
+  const MonotonicTime now = MonotonicTime::Now();
+  absl::MutexLock lock(&tables_->mutex);
+  if (tables_->last_polls.size() > kPolledQueuesMax) {
+    tables_->last_polls.clear();
+    tables_->known_since = now;
+  }
+  for (const std::string& queue : queues) {
+    if (queue.size() <= kWorkerTextBytesMax) tables_->last_polls[queue] = now;
+  }
+}
+
+WorkerRegistry::Polls WorkerRegistry::PollsOf(const std::string& queue) const {
+  absl::MutexLock lock(&tables_->mutex);
+  const MonotonicTime now = MonotonicTime::Now();
+  const auto last = tables_->last_polls.find(queue);
+  return {
+      .has_any = last != tables_->last_polls.end() && now - last->second <= kGoneWorkerIsKeptFor,
+      .known_for = now - tables_->known_since};
 }
 
 std::vector<WorkerRow> WorkerRegistry::List(const std::function<bool(const WorkerRow&)>& wanted,

@@ -2,7 +2,7 @@
 //
 // Bounds: one entry for each open connection or stream, plus the 4096 workers that left last, each
 // for an hour. An entry has 32 queue names. The last 65,536 leases of unary reserves keep their
-// worker.
+// worker. If unlisted workers poll more than 16,384 queues, it forgets these and begins again.
 // Thread-safety: thread-safe. Ownership: it outlives every WorkerPresence.
 
 #ifndef HOLDFAST_SERVER_SERVICES_CALLS_WORKER_REGISTRY_H_
@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "queue/model/job.h"
 #include "queue/model/outcome.h"
@@ -75,6 +76,10 @@ class WorkerRegistry {
     LeaseToken token;
     Holder holder;
   };
+  struct Polls {
+    bool has_any = false;      // within the last hour
+    absl::Duration known_for;  // earlier polls and workers are forgotten
+  };
 
   WorkerRegistry();
   ~WorkerRegistry();
@@ -82,6 +87,9 @@ class WorkerRegistry {
   // Lists the worker as active until the result is destroyed. Unary reserves with the same name,
   // start time and first queue count as one worker.
   std::unique_ptr<WorkerPresence> Arrive(const WorkerArrival& arrival);
+  // For a worker that is not listed: an unnamed unary reserve, or a client of SQS or IronMQ.
+  void NotePoll(std::span<const std::string> queues);
+  Polls PollsOf(const std::string& queue) const;
 
   // The first `limit` wanted workers, by state and name.
   std::vector<WorkerRow> List(const std::function<bool(const WorkerRow&)>& wanted,

@@ -82,6 +82,8 @@ void ReserveCall::Start(const CallEnvironment& environment, Engine* engine, rpc:
                                      .version = worker.version(),
                                      .start_unix_seconds = worker.start_time().seconds(),
                                      .knows_waits = message.knows_waits()});
+  } else if (environment.workers != nullptr) {
+    environment.workers->NotePoll(request.queues);
   }
   reserve->Begin(std::move(request));
 }

@@ -356,7 +356,8 @@ Inspector* Manager::inspector() { return service_.get(); }
 MoveTasks* Manager::move_tasks() { return service_->move_tasks(); }
 void Manager::AskAbout(const std::string& queue, std::function<void(WorkerFacts)> done) {
   service_->workers()->AskAbout(
-      queue, JobId(), [done = std::move(done)](WorkerFacts facts, const std::vector<NodeId>&) {
+      queue, JobId(), [done = std::move(done)](WorkerFacts facts, std::vector<NodeId> silent) {
+        facts.silent_nodes = std::move(silent);
         done(std::move(facts));
       });
 }

@@ -115,7 +115,10 @@ struct WorkerFacts {
   // The active worker with the most handlers that have outlasted their leases, and their number.
   std::string lingering_address = {};
   uint32_t lingering_handlers = 0;
-  bool is_drill = false;  // a node pushes no jobs
+  bool was_polled = false;  // within the last hour, by a worker that is not listed
+  LogDuration known_for = LogDuration::Max();  // the shortest memory among the nodes that responded
+  std::vector<NodeId> silent_nodes = {};       // only Manager::AskAbout sets them
+  bool is_drill = false;                       // a node pushes no jobs
 };
 
 struct GroupFacts {

@@ -1,6 +1,7 @@
 """What each call of the basic API does, on one node."""
 
 import pathlib
+import socket
 import time
 import unittest
 
@@ -52,6 +53,20 @@ class Calls(unittest.TestCase):
         job_id = node.add(b"hi", queue="other", attributes={"a": "b"})
         (job,) = node.reserve("other")
         self.assertEqual((job["id"], job["body"], job["attributes"]), (job_id, "aGk=", {"a": "b"}))
+
+    def test_a_worker_gets_no_job_of_a_topic_but_serves_its_other_queues(self) -> None:
+        node = BasicNode(self, push_allow="only,127.0.0.1").wait_ready()
+        worker = node.worker(queues=["q", "mail"], slots=9)
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        subscribe = (f"queue set q --push http://127.0.0.1:{silent.getsockname()[1]}/ "
+                     "--push-concurrency 1 --push-timeout 600s")
+        self.assertIn("[work_queue_becomes_topic]", node.text(subscribe, code=1))
+        node.text(f"{subscribe} --accept work_queue_becomes_topic")
+        node.assert_gets_nothing(worker, [node.add() for _ in range(20)][-1])
+        node.add(queue="mail")
+        self.assertEqual(worker.take().queue, "mail")
+        node.text("push off q --yes")
+        self.assertEqual(worker.take().queue, "q")
 
     def test_a_dedup_key_outlasts_its_job_whatever_the_queues_window(self) -> None:
         node = self.node

@@ -27,10 +27,38 @@ class OldLevelsTest(WarningCase):
         self.quiet("Release", leases=[self.node.reserve("q")[0]["lease"]])
         self.assertEqual(int(self.quiet("PurgeQueue", queue="q")["deleted_jobs"]), 1)
 
-    def test_level_9_warns_until_the_upgrade(self) -> None:
+    def start_level_9(self) -> None:
         with tarfile.open("tests/data/level9/killed.tar.xz") as archive:
             archive.extractall(self.folder)
-        self.start(data_dir=next(self.folder.rglob("identity.json")).parent, shards=None)
+        self.start(data_dir=next(self.folder.rglob("identity.json")).parent, shards=None,
+                   push_allow="only,127.0.0.1")
+
+    def test_level_9_warns_of_changed_subscribers_and_rejects_on_request(self) -> None:
+        def matching(*values: str) -> Any:
+            return {"queue": "a", "match": [{"attribute": "type", "values": values}]}
+
+        self.start_level_9()
+        self.node.reserve("t")
+        for code, subscribers in (
+                ("work_queue_becomes_topic", [matching("paid", "sent")]),
+                ("filter_narrowed", [matching("paid")]),
+                ("filter_is_plain_text", [matching("paid", "refund.*")]),
+                ("filter_removed", [{"queue": "a"}]),
+                ("subscriber_removed", [{"queue": "b"}]),
+                ("copy_ignores_sqs_settings", [{"queue": "b"}, {"queue": "c.fifo"}])):
+            with self.subTest(code):
+                self.rejected_then_warned(
+                    code, lambda: self.post("Push/GetPush", queue="t"), "Push/UpdatePush",
+                    queue="t", settings={"subscribers": subscribers})
+        self.warned("secret_shared", "Push/UpdatePush", queue="hooks-of-two", settings={
+            "subscribers": [{"url": f"http://{host}:1/"} for host in ("127.0.0.1", "localhost")]})
+        self.node.text("cluster upgrade")
+        self.quiet("Push/UpdatePush", queue="t", settings={"subscribers": subscribers})
+        self.failed(409, "WARNING_REJECTED", "Push/UpdatePush", queue="t",
+                    settings={"subscribers": [{"queue": "b"}]})
+
+    def test_level_9_warns_until_the_upgrade(self) -> None:
+        self.start_level_9()
         doomed: dict[str, Any] = {"queue": "doomed", "jobs": [{"delay": "2h", "ttl": "1h"}]}
         self.warned("delay_beyond_ttl", "Enqueue", **doomed)
         self.set_queue("ordered", **ORDERED)

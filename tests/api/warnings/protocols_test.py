@@ -1,11 +1,15 @@
-"""The responses of IronMQ have no warnings, so the node only counts them."""
+"""Other protocols have no warnings, so the node only counts them. Their workers still count."""
 
 import json
+import select
+import socket
 import unittest
 from typing import Any
 
 from tests.api.http.http_node import JSON
 from tests.api.warnings.warning_case import WarningCase
+from tests.harness.ports import ANY_PORT
+from tests.harness.wait import PATIENCE_S
 
 
 class ProtocolsTest(WarningCase):
@@ -46,6 +50,61 @@ class ProtocolsTest(WarningCase):
         self.iron("PUT", type="multicast", push=push)
         self.assertFalse(self.node.ask("push", "show", "p.q")["push"].get("ack_later"))
         self.assertEqual(self.node.log.read_text().count("turned on ack_later"), 1)
+
+
+class WorkersTest(WarningCase):
+    def setUp(self) -> None:
+        self.start(listen_sqs=ANY_PORT, listen_beanstalk=ANY_PORT, push_allow="only,127.0.0.1")
+
+    def sqs_receive(self, queue: str) -> int:
+        status, text = self.node.request("POST", "/", json.dumps({"QueueUrl": queue}), {
+            "Content-Type": "application/x-amz-json-1.0",
+            "X-Amz-Target": "AmazonSQS.ReceiveMessage",
+            "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
+                             f"SignedHeaders=host, Signature={'0' * 64}"}, port="sqs")
+        self.assertEqual(status, 200, text)
+        return len(json.loads(text).get("Messages", []))
+
+    def iron_reserve(self, queue: str, **fields: Any) -> int:
+        path = "/3/projects/{}/queues/{}/reservations".format(*queue.split("."))
+        status, text = self.node.request("POST", path, json.dumps(fields), JSON)
+        self.assertEqual(status, 200, text)
+        return len(json.loads(text)["messages"])
+
+    def beanstalk(self, queue: str, command: str) -> bytes:
+        replies = self.enterContext(self.node.send(
+            f"watch {queue}\r\n{command}\r\n".encode(), "beanstalk").makefile("rb"))
+        self.assertEqual(replies.readline(), b"WATCHING 2\r\n")
+        return bytes(replies.readline().split()[0])
+
+    def test_idle_worker_is_guarded_and_then_gets_no_job_of_the_topic(self) -> None:
+        for queue, take in (
+                ("sqs", self.sqs_receive), ("p.iron", self.iron_reserve),
+                ("p.pop", lambda queue: self.iron_reserve(queue, delete=True)),
+                ("tube", lambda queue: self.beanstalk(
+                    queue, "reserve-with-timeout 0") == b"RESERVED")):
+            with self.subTest(queue):
+                self.set_queue(queue, max_jobs=999)
+                self.assertEqual(take(queue), 0)
+                self.assertIn("work_queue_becomes_topic",
+                              self.node.text(f"push subscribe {queue} queue:a", code=1))
+                self.make_backlog(queue)
+                self.assertEqual(take(queue), 0)
+                self.node.text(f"push off {queue} --yes")
+                self.assertEqual(take(queue), 1)
+
+    def test_beanstalkd_cannot_reserve_a_topics_job_by_its_id(self) -> None:
+        self.assertEqual(self.beanstalk("t", f"reserve-job {self.make_backlog('t')}"), b"NOT_FOUND")
+
+    def make_backlog(self, queue: str) -> str:
+        """Returns a job that stays ready, because the only subscriber never responds."""
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.node.text(f"queue set {queue} --push http://127.0.0.1:{silent.getsockname()[1]}/ "
+                       "--push-concurrency 1 --push-timeout 600s --accept work_queue_becomes_topic")
+        results = self.quiet("Enqueue", queue=queue, jobs=[{"text": "x"}] * 20)["results"]
+        self.assertTrue(select.select([silent], [], [], PATIENCE_S)[0])
+        self.assertIn("ready", self.jobs_by_state(queue))
+        return str(results[-1]["job_id"])
 
 
 if __name__ == "__main__":

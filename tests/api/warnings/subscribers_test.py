@@ -55,6 +55,16 @@ class SubscribersTest(PushCase):
         self.assertIn("log (queue audit)", self.push_guarded(
             "subscriber_removed", "PutSubscriber", subscriber={"name": "log", "queue": "other"}))
 
+    def test_an_unnamed_url_that_differs_only_in_its_query(self) -> None:
+        self.start(push_allow="only,127.0.0.1")
+        address = f"127.0.0.1:{self.own_port()}/send"
+        self.subscribe(url=f"http://{address}?room=a")
+        self.push_guarded("subscriber_removed", "UpdatePush",
+                          settings={"subscribers": [{"url": f"http://{address}?room=b"}]})
+        for same in ({"url": f"http://me:new@{address}?room=b"},
+                     {"url": f"http://{address}?room=c", "name": f"http://{address}"}):
+            self.quiet("Push/UpdatePush", queue="q", settings={"subscribers": [same]})
+
     def test_a_chosen_name_that_is_replaced(self) -> None:
         self.start()
         self.subscribe(name="old", queue="b")

@@ -78,6 +78,22 @@ class TopicsTest(PushCase):
         self.push_guarded(CODE, "PutSubscriber", subscriber={"queue": "copies"})
         self.quiet("Push/PutSubscriber", queue="q", subscriber=AUDIT)
 
+    def test_jobs_that_left_without_a_worker_do_not_count(self) -> None:
+        self.node.text(f"jobs cancel {self.enqueue()}")
+        self.enqueue()
+        self.quiet("PurgeQueue", queue="q")
+        self.quiet("Push/PutSubscriber", queue="q", subscriber={"queue": "copies"})
+        self.enqueue()
+        self.await_jobs("q")
+        self.quiet("Push/DeletePush", queue="q")
+        self.quiet("Push/PutSubscriber", queue="q", subscriber={"queue": "copies"})
+
+    def test_counts_decide_if_a_restart_has_cleared_the_workers(self) -> None:
+        self.enqueue()
+        self.quiet("Delete", leases=[self.node.reserve("q")[0]["lease"]])
+        self.node.restart().wait_ready()
+        self.push_guarded(CODE, "PutSubscriber", subscriber={"queue": "copies"})
+
     def test_new_or_confirmed_topic_drops_unmatched_jobs(self) -> None:
         self.enqueue()
         self.node.text(f"queue set q --label {LABEL}=drop")

@@ -21,6 +21,7 @@
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
+#include "server/api/message_job.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/inspection/wall_time.h"
@@ -191,6 +192,10 @@ ClusterWorkers::Response ClusterWorkers::AnswerLocally(const Request& request) c
     FillCompleteWaits(parts_.workers->completes().List(queue, JobId(request.waits().job_id()),
                                                        MonotonicTime::Now()),
                       response.mutable_waits());
+    const WorkerRegistry::Polls polls = parts_.workers->PollsOf(queue);
+    response.mutable_waits()->set_was_polled(polls.has_any);
+    FillSpan(LogDuration::Micros(absl::ToInt64Microseconds(polls.known_for)),
+             response.mutable_waits()->mutable_workers_known_for());
     if (!queue.empty() && parts_.pushers != nullptr) {
       FillSubscriberWaits(parts_.pushers(), queue, response.mutable_waits());
     } else if (parts_.pushers != nullptr) {

@@ -111,6 +111,8 @@ void ReadPushProblems(const manage::v1::NodeWaits& waits, std::vector<FoundProbl
 }
 
 void MergeNodeWaits(const manage::v1::NodeWaits& waits, WorkerFacts* facts) {
+  facts->was_polled |= waits.was_polled();
+  facts->known_for = std::min(facts->known_for, SpanOfWait(waits.workers_known_for()));
   for (const manage::v1::NodeCompleteWait& each : waits.completes()) {
     const auto* const reason = std::ranges::find(kCompleteLimitReasons, each.error_reason());
     if (reason == std::end(kCompleteLimitReasons)) continue;

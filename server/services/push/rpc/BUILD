@@ -8,6 +8,7 @@ holdfast_package(
     deps = [
         "//base",
         "//base:pure",
+        "//base/warnings",
         "//proto/holdfast/push/v1:push",
         "//queue",
         "//rpc",

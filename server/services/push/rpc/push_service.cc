@@ -5,12 +5,15 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/warnings/warning_table.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "server/api/call_warnings.h"
 #include "server/api/failure.h"
@@ -75,6 +78,21 @@ std::vector<PushSubscriber> SubscribersSetBy(pv1::UpdatePushRequest request) {
   return std::move(settings.subscribers);
 }
 
+std::set<std::string> SubscriberNamesIn(const pv1::PushSettings& settings) {
+  std::set<std::string> names;
+  for (const pv1::Subscriber& each : settings.subscribers()) names.insert(each.name());
+  return names;
+}
+
+Failure WorkersUnknownFailure(const std::vector<NodeId>& silent) {
+  const std::string code(kWarnWorkQueueBecomesTopic.code);
+  return FailureOf(absl::UnavailableError(absl::StrCat(
+      "Node ", silent.front().value(),
+      " did not say whether the queue has workers, who would lose its jobs to a subscriber; "
+      "nothing was done. Try again, or accept ",
+      code, ".")));
+}
+
 bool MayManagePush(const rpc::Call* call, const std::string& queue) {
   return auth::CallerOf(call).May(auth::Permission::kManage, queue);
 }
@@ -106,7 +124,8 @@ struct SubscribingCall {
   std::function<std::optional<Failure>(QueueDraft*)> edit;
   std::function<void(const QueueDraft&)> fill;
   WarningMessages* warnings = nullptr;
-  std::optional<bool> has_listed_workers = std::nullopt;  // nullopt: the nodes were not asked
+  std::set<std::string> given_names = {};             // of the subscribers that the request names
+  std::optional<WorkerFacts> workers = std::nullopt;  // nullopt: the nodes were not asked
 };
 
 class PushService final : public rpc::Service {
@@ -156,7 +175,8 @@ class PushService final : public rpc::Service {
                      .given = SubscribersSetBy(*request),
                      .edit = edit,
                      .fill = fill,
-                     .warnings = response->mutable_warnings()});
+                     .warnings = response->mutable_warnings(),
+                     .given_names = SubscriberNamesIn(request->settings())});
   }
 
   // Not confined, because the confined engine would check the queues of all subscribers.
@@ -195,7 +215,8 @@ class PushService final : public rpc::Service {
                      .given = {subscriber},
                      .edit = edit,
                      .fill = fill,
-                     .warnings = response->mutable_warnings()});
+                     .warnings = response->mutable_warnings(),
+                     .given_names = {request->subscriber().name()}});
   }
 
   // Not confined: a removal sends no job anywhere new, so `manage` is enough.
@@ -382,10 +403,16 @@ class PushService final : public rpc::Service {
       const std::optional<PushSettings> before = draft->push;
       if (std::optional<Failure> failure = change.edit(draft)) return failure;
       // Only a queue's first subscription has to wait for the other nodes.
-      review->needs_workers = !change.has_listed_workers && DependsOnWorkers(before, *draft);
+      review->needs_workers = !change.workers.has_value() && DependsOnWorkers(before, *draft);
       if (review->needs_workers) return FailureOf(OutcomeCode::kQueueChanged);
       review->warnings = ReviewDraft(change, before, draft);
-      return review->warnings.Rejection();
+      if (std::optional<Failure> rejection = review->warnings.Rejection()) return rejection;
+      if (change.workers.has_value() && !change.workers->silent_nodes.empty() &&
+          AddsFirstSubscriber(before, *draft) &&
+          review->warnings.Rejects(kWarnWorkQueueBecomesTopic)) {
+        return WorkersUnknownFailure(change.workers->silent_nodes);
+      }
+      return std::nullopt;
     };
     EditQueue(
         change.engine, change.queue, ClientOf(change.call), edit,
@@ -402,7 +429,7 @@ class PushService final : public rpc::Service {
   void AskForWorkersAndChange(const SubscribingCall& change) {
     ask_subscribers_(change.queue, [this, change](const WorkerFacts& workers) {
       SubscribingCall informed = change;
-      informed.has_listed_workers = workers.active + workers.gone > 0;
+      informed.workers = workers;
       ReviewAndChange(informed);
     });
   }
@@ -418,9 +445,13 @@ class PushService final : public rpc::Service {
     const PushSettings old = before.value_or(PushSettings());
     PushSettings& after = *draft->push;
     NoteSubscriberCreators(old.subscribers, auth::CallerOf(change.call).name(), &after.subscribers);
-    add(SubscriberChangeWarnings(change.queue, old, after));
+    add(SubscriberChangeWarnings(change.queue, old,
+                                 WithoutBorrowedNames(old, after, change.given_names)));
     for (const PushSubscriber& each : change.given) add(AddressWarnings(each, allowed_));
-    draft->has_listed_workers = change.has_listed_workers.value_or(false);
+    if (const std::optional<WorkerFacts>& workers = change.workers; workers.has_value()) {
+      draft->has_known_workers = workers->active + workers->gone > 0 || workers->was_polled;
+      draft->workers_known_for = workers->known_for;
+    }
     add(GuardFormerWorkQueue(before, draft));
     return warnings;
   }

@@ -30,21 +30,25 @@ SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, 
     if (before.has_value() && labels.erase(kUnmatchedLabel) > 0) SetDraftLabels(labels, draft);
     return {};
   }
-  if (!before.has_value() && (draft->has_had_jobs || draft->has_listed_workers) &&
+  if (!before.has_value() && (draft->has_had_jobs || draft->has_known_workers) &&
       labels.emplace(kUnmatchedLabel, kKeepUnmatched).second) {
     SetDraftLabels(labels, draft);
   }
-  if (HasAnySubscriber(before) || !HasAnySubscriber(draft->push)) return {};
-  if (draft->has_listed_workers) return {{.kind = &kWarnWorkQueueBecomesTopic}};
+  if (!AddsFirstSubscriber(before, *draft)) return {};
+  if (draft->has_known_workers) return {{.kind = &kWarnWorkQueueBecomesTopic}};
   // The counts of a push queue show the work of its former subscribers.
-  if (before.has_value() || !draft->may_have_had_workers) return {};
+  if (before.has_value() || draft->possible_work_span <= draft->workers_known_for) return {};
   return {{&kWarnWorkQueueBecomesTopic,
-           "No worker is listed, but the queue has handed out or finished jobs."}};
+           "No worker is known, but the queue has reserved jobs, or some have left it."}};
+}
+
+bool AddsFirstSubscriber(const std::optional<PushSettings>& before, const QueueDraft& draft) {
+  return !HasAnySubscriber(before) && HasAnySubscriber(draft.push);
 }
 
 bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft) {
   if (!before.has_value()) return draft.push.has_value();
-  return !HasAnySubscriber(before) && HasAnySubscriber(draft.push);
+  return AddsFirstSubscriber(before, draft);
 }
 
 }  // namespace holdfast

@@ -18,7 +18,8 @@ namespace holdfast {
 // has had jobs or workers begins to push, and removes it when a queue stops. Returns the guard if
 // the queue gets its first subscriber, and has lately had a worker.
 SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, QueueDraft* draft);
-// False if QueueDraft::has_listed_workers would make no difference to that.
+bool AddsFirstSubscriber(const std::optional<PushSettings>& before, const QueueDraft& draft);
+// False if QueueDraft::has_known_workers would make no difference to GuardFormerWorkQueue.
 bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft);
 
 }  // namespace holdfast

@@ -130,9 +130,12 @@ Violation CheckPushSubscribers(const PushSettings& settings, std::string_view qu
 void NotePastUse(const QueueRecord& queue, QueueDraft* draft) {
   const bool is_long_idle =
       queue.idle_since != LogTime() && queue.idle_since + kRecentWorkerSpan < draft->now;
-  draft->may_have_had_workers =
-      queue.counts[static_cast<size_t>(JobState::kReserved)] > 0 ||
-      (!is_long_idle && queue.total_deleted + queue.total_failed + queue.total_timeouts > 0);
+  if (queue.counts[static_cast<size_t>(JobState::kReserved)] > 0) {
+    draft->possible_work_span = LogDuration::Max();
+  } else if (!is_long_idle && queue.total_deleted + queue.total_failed + queue.total_timeouts > 0) {
+    draft->possible_work_span =
+        std::min(draft->now - std::min(queue.created, draft->now), kRecentWorkerSpan);
+  }
   draft->has_had_jobs = queue.total_enqueued > 0 ||
                         std::ranges::any_of(queue.counts, [](uint64_t jobs) { return jobs > 0; });
 }

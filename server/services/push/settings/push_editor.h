@@ -61,9 +61,12 @@ struct QueueDraft {
   uint32_t fields = 0;  // the options that the edit has set
   std::optional<PushSettings> push = std::nullopt;
   bool has_had_jobs = false;
-  // Within the last hour, as far as its counts show. Pollers without a name are never listed.
-  bool may_have_had_workers = false;
-  bool has_listed_workers = false;  // within the last hour; only an edit sets it
+  // How long ago a worker may have taken its jobs, as far as its counts show. They also include
+  // cancels, purges and pushes. 0: not within the last hour. Max(): it has a reserved job.
+  LogDuration possible_work_span = {};
+  // What the nodes remember of its workers. Only an edit sets these.
+  bool has_known_workers = false;  // within the last hour
+  LogDuration workers_known_for = {};
 };
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
 // changed in between, it begins again, up to 200 times. Settings without a secret get a random one,

@@ -256,6 +256,19 @@ SettingWarnings CopyWarnings(std::string_view topic, const QueueRecord& subscrib
   return {{&kWarnCopyIgnoresSqsSettings, absl::StrCat("The subscriber is ", subscriber.name, ".")}};
 }
 
+PushSettings WithoutBorrowedNames(const PushSettings& before, PushSettings after,
+                                  const std::set<std::string>& given) {
+  const auto target_of = [](const PushSubscriber& subscriber) {
+    return ParsePushUrl(subscriber.url).value_or(PushUrl()).target;
+  };
+  for (PushSubscriber& each : after.subscribers) {
+    const auto old = std::ranges::find(before.subscribers, each.name, &PushSubscriber::name);
+    if (old == before.subscribers.end() || given.contains(each.name)) continue;
+    if (target_of(*old) != target_of(each)) each.name.clear();
+  }
+  return after;
+}
+
 SettingWarnings SubscriberChangeWarnings(std::string_view topic, const PushSettings& before,
                                          const PushSettings& after) {
   if (before == after) return {};

@@ -6,6 +6,8 @@
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_SETTINGS_SUBSCRIBER_WARNINGS_H_
 #define HOLDFAST_SERVER_SERVICES_PUSH_SETTINGS_SUBSCRIBER_WARNINGS_H_
 
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "queue/model/records.h"
@@ -24,6 +26,11 @@ SettingWarnings RemovalWarnings(const PushSettings& before, const PushSettings& 
 SettingWarnings AddressWarnings(const PushSubscriber& subscriber, const PushAllowList& allowed);
 // For a queue that subscribes to `topic`.
 SettingWarnings CopyWarnings(std::string_view topic, const QueueRecord& subscriber);
+
+// URLs that differ only in their query have the same default name, but may be different services.
+// Returns `after` without each name that it shares with such a URL, unless the call has `given` it.
+PushSettings WithoutBorrowedNames(const PushSettings& before, PushSettings after,
+                                  const std::set<std::string>& given);
 
 // All guards of a change but that of former_work_queue.h. Only the parts that differ are judged.
 SettingWarnings SubscriberChangeWarnings(std::string_view topic, const PushSettings& before,
