@@ -397,7 +397,8 @@ enum class Mutant : uint16_t {
   kCancelFreesOrderedGroup,   // by default, a cancel ends a running job of an ordered group at once
   kLetterLeavesStoppedGroup,  // a dead letter leaves although its group should stop
   kLapsedLeaseRefused,        // a late delete fails although nobody else has had the job
-  kFailedLeaseLapses,         // a late delete finishes a job that its worker has failed
+  kLetterLeavesBeforeReceive,  // an SQS message becomes a dead letter when its last lease ends
+  kFailedLeaseLapses,          // a late delete finishes a job that its worker has failed
   kCount,
 };
 

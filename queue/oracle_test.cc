@@ -102,6 +102,7 @@ constexpr const char* kRareRules[] = {
     "replace after the window",
     "replaced member leaves the total",
     "request id is reused",
+    "reserve buries a deferred letter",
     "restored job leaves its key to another",
     "restored job shares a name",
     "result is dropped",

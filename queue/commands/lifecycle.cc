@@ -192,6 +192,11 @@ void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
 }
 
 void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
+  // Only a job whose lease has just lapsed has a holder without being reserved.
+  if (node->job.state != JobState::kReserved && node->job.holder.has_slots() &&
+      !queue->record.options.dead_letter_queue.empty()) {
+    node->job.keep_seconds = std::max<uint32_t>(node->job.keep_seconds, kLapsedLetterKeepSeconds);
+  }
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
@@ -235,6 +240,9 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
 
 void Lifecycle::Retry(QueueState* queue, JobNode* node) {
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
+  if (DefersLetter(*queue, node->job) && !MutantIs(Mutant::kLetterLeavesBeforeReceive)) {
+    return MakeReady(queue, node);
+  }
   if (IsExhausted(policy, node->job)) {
     return Bury(queue, node, BuriedReason::kAttemptsExhausted);
   }
@@ -390,6 +398,10 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
 
 void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
   if (IsFinished(node->job)) return Delete(queue, node, MemberEnd::kDone);
+  if (DefersLetter(*queue, node->job)) {
+    Unlink(queue, node);
+    return Bury(queue, node, BuriedReason::kAttemptsExhausted);
+  }
   if (globals_->level() >= kLevelOfDraining) ++queue->record.flow.Mutable().total_expired;
   if (queue->record.options.on_expiry == ExpiryAction::kDelete || IsChild(node->job)) {
     return Finish(queue, node, {.ending = Ending::kExpired});

@@ -13,6 +13,7 @@
 //     ready                    it is set aside (workflow.h)    delayed
 //     delayed, buried          kick                            ready
 //     ready, delayed           its ttl has ended               buried, or finished
+//     ready                    its turn as a deferred letter   buried (lost_jobs.h)
 //     reserved and cancelled   any end of its lease            finished
 //     any                      delete, cancel, replacement     finished (history.h)
 //
@@ -39,6 +40,7 @@
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/job_views.h"
+#include "queue/model/lost_jobs.h"
 #include "queue/paging/windows.h"
 #include "queue/tables/dedup_keys.h"
 #include "queue/tables/globals.h"
@@ -140,6 +142,7 @@ class Lifecycle {
   // Ends a lease that is due, or whose holder is closed.
   void EndLease(QueueState* queue, JobNode* node);
   // Its ttl has ended: finished or buried, as the queue's options say. A record is deleted.
+  // A deferred letter is buried as exhausted, also before its ttl has ended.
   void ExpireJob(QueueState* queue, JobNode* node);
   // It enters the queue's history, or is deleted if it keeps no record. A child, and a parent whose
   // children may exist, become outbox entries first.
@@ -163,6 +166,11 @@ class Lifecycle {
   // Collects a job that a purge has ended.
   void DeletePurged(JobNode* node);
 
+  // See IsDeferredLetter.
+  bool DefersLetter(const QueueState& queue, const Job& job) const {
+    const QueueOptions& options = queue.record.options;
+    return job.defers_letter && IsDeferredLetter(globals_->RetryPolicyOf(options), options, job);
+  }
   // If the queue has no jobs, its linger time begins.
   void NoteIdle(QueueState* queue);
   // If the queue's history is over a limit, an expire command is to trim it soon.

@@ -223,12 +223,18 @@ void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& mac
   for (const auto& receipt : command.receipts) NeedJob(receipt.entry.job, machine, needs);
 }
 
-// True if the reserve may read further into a cold set, because it sets jobs aside.
-bool MayPassJobs(const ReserveCommand& command, const PagedSet& ready, const JobTable& jobs) {
-  if (command.knows_waits || ready.Has(command.max + ReserveRoom(command.max))) return false;
+// True if the reserve may read further into a cold set, because it sets jobs aside or buries
+// deferred letters.
+bool MayPassJobs(const ReserveCommand& command, const QueueState& queue,
+                 const MachineParts& machine) {
+  const PagedSet& ready = queue.ready;
+  if (command.knows_waits && queue.record.options.dead_letter_queue.empty()) return false;
+  if (ready.Has(command.max + ReserveRoom(command.max))) return false;
   uint32_t left = command.max;
   for (auto it = ready.tree().begin(); it != ready.tree().end() && left > 0; ++it, --left) {
-    if (jobs.FindAt(*it)->job.flow.needs_waits != 0) return true;
+    const Job& job = machine.tables.jobs.FindAt(*it)->job;
+    if (job.flow.needs_waits != 0 && !command.knows_waits) return true;
+    if (machine.lifecycle.DefersLetter(queue, job)) return true;
   }
   return false;
 }
@@ -253,7 +259,7 @@ void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& mac
     }
     if (queue->paused(now) || (!due && !IsUnderReservedCap(*queue))) continue;
     const bool may_pass = queue->record.ttl_count > 0 || IsRetiming(queue->record) ||
-                          MayPassJobs(command, queue->ready, machine.tables.jobs);
+                          MayPassJobs(command, *queue, machine);
     const uint64_t passed = may_pass ? ReserveRoom(command.max) : 0;
     machine.windows.NeedFirst(queue->ref(SetKind::kReady), queue->ready, command.max + passed,
                               needs);

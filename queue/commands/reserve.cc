@@ -27,7 +27,12 @@ struct LeaseTerms {
   Holder holder;
   LogDuration lease;
   bool notes_start = false;
+  bool defers_letter = false;
 };
+
+LeaseTerms LeaseTermsOf(const ReserveCommand& command) {
+  return {command.holder, command.lease, command.notes_start, command.defers_letters};
+}
 
 // For monitoring, and for the job's record. REQUIRES: the job is unlinked, and not reserved yet.
 void NoteStart(QueueState* queue, Job* job, const LeaseTerms& terms, MachineParts* machine) {
@@ -70,6 +75,7 @@ void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachinePar
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
   job.flow.is_suspended = 0;
+  job.defers_letter = terms.defers_letter;
   if (!MutantIs(Mutant::kHandOutIgnoresFloor)) {
     job.token = std::max(job.token, machine->globals.token_floor());
   }
@@ -210,7 +216,8 @@ bool FindSource(const ReserveCommand& command, QueueState* queue, size_t* room,
                 MachineParts* machine, Source* source) {
   while (const SetKey* first = queue->ready.First()) {
     JobNode* node = machine->tables.jobs.FindAt(*first);
-    const bool has_expired = ExpiryOf(node->job, queue->record) <= machine->now();
+    const bool has_expired = ExpiryOf(node->job, queue->record) <= machine->now() ||
+                             machine->lifecycle.DefersLetter(*queue, node->job);
     if (!has_expired && !MustSetAside(node->job, command.knows_waits)) {
       *source = {*first, queue};
       return true;
@@ -244,8 +251,7 @@ Outcome LeaseSetAside(const ReserveCommand& command, QueueState* queue, MachineP
     JobNode* const node = machine->tables.jobs.Find(id);
     if (!RecallSetAside(queue, node, machine)) continue;
     if (!budget.Take(node->job.payload_size_bytes)) break;
-    Lease(queue, node, {command.holder, command.lease, command.notes_start}, machine,
-          &outcome.grants.emplace_back());
+    Lease(queue, node, LeaseTermsOf(command), machine, &outcome.grants.emplace_back());
   }
   // Other reserves may be waiting for the ready jobs that this one was expected to take.
   for (QueueState* named : QueuesOf(command, *machine)) machine->tables.queues.Wake(named);
@@ -337,7 +343,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   sources.ForEachQueue([&](QueueState* queue) { ready += queue->jobs_in(JobState::kReady); });
   outcome.grants.reserve(std::min<uint64_t>(command.max, ready));
   ReserveBudget budget;
-  const LeaseTerms terms = {command.holder, command.lease, command.notes_start};
+  const LeaseTerms terms = LeaseTermsOf(command);
   while (!sources.empty() && outcome.grants.size() < command.max) {
     source = sources.top();
     JobNode* node = machine->tables.jobs.FindAt(source.first);

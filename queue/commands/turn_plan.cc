@@ -155,7 +155,9 @@ class TurnPlanner {
   }
 
   TurnStep::Kind StepFor(const Job& job) const {
-    if (ExpiryOf(job, queue_.record) <= now_) return TurnStep::Kind::kExpire;
+    if (ExpiryOf(job, queue_.record) <= now_ || machine_.lifecycle.DefersLetter(queue_, job)) {
+      return TurnStep::Kind::kExpire;
+    }
     return MustSetAside(job, knows_waits_) ? TurnStep::Kind::kSetAside : TurnStep::Kind::kHandOut;
   }
   bool IsDetour(const Job& job) const { return StepFor(job) != TurnStep::Kind::kHandOut; }
@@ -249,7 +251,8 @@ class TurnPlanner {
     } else if (kind == TurnStep::Kind::kSetAside) {
       job.state = JobState::kDelayed;
       job.due = LogTime::Never();
-    } else if (options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) {
+    } else if ((options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) ||
+               machine_.lifecycle.DefersLetter(queue_, job)) {
       job.state = JobState::kBuried;
     }
     if (job.state != JobState::kReady) AddToGroup(job, options_, &state);

@@ -35,7 +35,7 @@ inline constexpr size_t kTurnDetoursMax = 1000;
 struct TurnStep {
   enum class Kind : uint8_t {
     kHandOut,
-    kExpire,  // the job's ttl has ended
+    kExpire,  // the job's ttl has ended, or it is a deferred letter
     kSetAside,
     kReview,  // the group's turn is out of date; there is no job
   };

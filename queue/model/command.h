@@ -114,6 +114,8 @@ struct ReserveCommand {
   // take turns. They do so in the order of their ids, from number `turn` mod n on, counted from 0.
   uint32_t turn = 0;
   bool knows_waits = false;  // it may lease jobs with FlowMarks::needs_waits (workflow.h)
+  // Its jobs become dead letters only at a later reserve (IsDeferredLetter). Set by SQS.
+  bool defers_letters = false;
 };
 
 // The payloads of one reserve. They fit into a gRPC client's default message limit of 4 MiB.

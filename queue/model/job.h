@@ -230,6 +230,7 @@ struct Job {
   bool last_try : 1 = false;  // use AsReserved
   // Not kWindow: the job holds a dedup entry that expires Never().
   DedupScope key_scope : 2 = DedupScope::kWindow;
+  bool defers_letter : 1 = false;  // its last hand-out had ReserveCommand::defers_letters
   FlowMarks flow = {};
   uint32_t priority = 0;
   // The purge epoch of its state's set when it entered the set: an older epoch than the

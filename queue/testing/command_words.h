@@ -143,6 +143,7 @@ FailureText ReadFailureWords(CommandWords* words);
 template <class Body, class Use>
 void WithSwitch([[maybe_unused]] Body& c, [[maybe_unused]] Use use) {
   if constexpr (requires { c.accepts_lapsed; }) use("lapsed", c.accepts_lapsed);
+  if constexpr (requires { c.defers_letters; }) use("defer-letters", c.defers_letters);
   if constexpr (requires { c.backs_off; }) use("back-off", c.backs_off);
   if constexpr (requires { c.is_exhausted; }) use("exhausted", c.is_exhausted);
   if constexpr (requires { c.skips_doubles; }) use("skip-doubles", c.skips_doubles);

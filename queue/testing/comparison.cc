@@ -112,6 +112,10 @@ class OraclePair {
       Job job;
       return driver_.FindJob(id, &job) && IsSetAside(job);
     };
+    report.is_given_up = [this](JobId id) {
+      Job job;
+      return !driver_.FindJob(id, &job) || job.state == JobState::kBuried;
+    };
     report.has_row = [this](JobId id) { return driver_.HasRow(id); };
     report.has_queue = [this](std::string_view name) {
       return driver_.machine().FindQueue(name) != nullptr;

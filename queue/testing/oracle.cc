@@ -237,6 +237,7 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
 
 void Oracle::Fail(Job* job, const std::optional<LogDuration>& delay) {
   ++job->failures;
+  if (AwaitsReserve(*job)) return MakeReadyOrDelayed(job, LogDuration());
   const RetryPolicy retry = RetryOf(*job);
   if (retry.max_attempts != 0 && job->failures + job->losses >= retry.max_attempts) {
     BuryJob(job, BuriedReason::kAttemptsExhausted);
@@ -303,6 +304,7 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   ++job->attempts;
   ++job->reserves;
   job->holder = holder;
+  job->defers_letter = false;
   const uint32_t most = RetryOf(*job).max_attempts;
   job->last_try = level_ >= FeatureLevel(2) && !holder.none() && most != 0 &&
                   job->failures + job->losses + 1 >= most;
@@ -365,6 +367,7 @@ Grant Oracle::LeaseFor(const ReserveCommand& command, Job* job) {
     broken_rule_ += "job " + std::to_string(job->id.value()) + " is not set aside\n";
   }
   Grant grant = Lease(job, command.holder, command.lease);
+  job->defers_letter = grant.job.defers_letter = command.defers_letters;
   if (!command.notes_start) return grant;
   job->started = now_;
   if (job->first_started == LogTime()) job->first_started = now_;
@@ -394,7 +397,7 @@ Outcome Oracle::Do(const ReserveCommand& command) {
     }
     if (GroupModel* groups = GroupsOf(queue->id)) groups->BeginReserve(now_);
   }
-  if (!command.knows_waits) SetAsideFirstJobs(names);
+  PassFirstJobs(names, command);
   std::vector<std::string_view> turns = TurnsOf(command);
   Outcome outcome;
   while (outcome.grants.size() < command.max) {
@@ -408,11 +411,13 @@ Outcome Oracle::Do(const ReserveCommand& command) {
     }
     outcome.grants.push_back(LeaseFor(command, job));
     if (groups != nullptr && command.holder.has_slots()) groups->BeginReserve(now_);
-    if (command.knows_waits || outcome.grants.size() == command.max) continue;
+    if (outcome.grants.size() == command.max) continue;
     // A run ends before a job that this worker must not get.
     const Job next = groups == nullptr ? Job() : groups->Next().value_or(Job());
-    if (next.flow.needs_waits != 0 && next.group == job->group) groups->BeginReserve(now_);
-    SetAsideFirstJobs(names);
+    const bool is_passed = (next.flow.needs_waits != 0 && !command.knows_waits) ||
+                           (next.defers_letter && AwaitsReserve(next));
+    if (is_passed && next.group == job->group) groups->BeginReserve(now_);
+    PassFirstJobs(names, command);
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
   return outcome;

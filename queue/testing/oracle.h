@@ -60,6 +60,8 @@ class Oracle {
     std::function<uint64_t(JobId)> place_of;
     // So is whether an idle lane ends before a child or a parent enters it.
     std::function<bool(QueueId)> has_lane;
+    // So is whether a reserve reaches a deferred letter in a queue with groups.
+    std::function<bool(JobId)> is_given_up;
     // So is how far a reserve comes among the groups of a queue.
     std::function<bool(JobId)> is_set_aside;
   };
@@ -277,7 +279,8 @@ class Oracle {
   void Await(const SuspensionWait& wait, int64_t unseen, Job* job);
   // Counts an arriving row towards an explicit wake_after. True if the job must wake.
   bool CountArrivedRow(Job* job);
-  void SetAsideFirstJobs(const std::set<std::string_view>& names);
+  // Sets aside or buries the first jobs that the reserve must not lease.
+  void PassFirstJobs(const std::set<std::string_view>& names, const ReserveCommand& command);
   bool GroupAdmitsSetAside(const Job& job);
   // nullopt if the reserve finds no such jobs.
   std::optional<Outcome> ReserveSetAside(const ReserveCommand& command);
@@ -492,6 +495,8 @@ class Oracle {
   Job* LeasedOrLapsed(const LeaseRef& lease, OutcomeCode* why);
   // Its worker has not finished the job, so the lease must not count as lapsed.
   void Disown(const LeaseRef& lease);
+  // True if the job has no attempts left, and waits for a reserve to make it a dead letter.
+  bool AwaitsReserve(const Job& job);
   OutcomeCode Resume(Job* job, LogDuration lease);
   void GiveBack(Job* job);
   Job* Find(JobId id);

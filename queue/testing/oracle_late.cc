@@ -57,6 +57,12 @@ void Oracle::Disown(const LeaseRef& lease) {
   lapsed_.erase(lapsed);
 }
 
+bool Oracle::AwaitsReserve(const Job& job) {
+  const uint32_t most = RetryOf(job).max_attempts;
+  return job.defers_letter && most != 0 && job.failures + job.losses >= most &&
+         !QueueOf(job)->options.dead_letter_queue.empty();
+}
+
 OutcomeCode Oracle::Resume(Job* job, LogDuration lease) {
   const QueueOptions& options = QueueOf(*job)->options;
   if (job->undelivered > 0) return OutcomeCode::kLeaseInvalid;

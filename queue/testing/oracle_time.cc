@@ -40,7 +40,12 @@ bool Oracle::ExpireTimed(Job* job) {
   const bool never_arrives =
       is_gone && job->holder.is_reportable() && job->token.value() >= job->reserves + 8;
   const auto lapse = [&] {
-    if (level_ >= FeatureLevel(10)) lapsed_[job->id] = job->token;
+    if (level_ < FeatureLevel(10)) return;
+    lapsed_[job->id] = job->token;
+    if (job->state == JobState::kBuried && job->holder.has_slots() &&
+        !QueueOf(*job)->options.dead_letter_queue.empty() && job->keep_seconds < 86'400) {
+      job->keep_seconds = 86'400;
+    }
   };
   if (is_gone && !never_arrives) {
     const bool was_delivered = !job->holder.is_reportable();
@@ -76,6 +81,7 @@ bool Oracle::TtlEnded(const Job& job) const {
 }
 
 void Oracle::ExpireTtl(Job* job) {
+  if (AwaitsReserve(*job)) return BuryJob(job, BuriedReason::kAttemptsExhausted);
   if (level_ >= FeatureLevel(7)) ++QueueOf(*job)->flow.Mutable().total_expired;
   if (QueueOf(*job)->options.on_expiry == ExpiryAction::kBury && job->kin.depth == 0) {
     BuryJob(job, BuriedReason::kExpired);

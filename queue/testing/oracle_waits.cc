@@ -96,23 +96,31 @@ bool Oracle::CountArrivedRow(Job* job) {
 
 // --- Older workers.
 
-void Oracle::SetAsideFirstJobs(const std::set<std::string_view>& names) {
+void Oracle::PassFirstJobs(const std::set<std::string_view>& names, const ReserveCommand& command) {
   for (const std::string_view name : names) {
     const QueueRecord* const queue = Queue(name);
     if (queue == nullptr || !IsOpen(*queue)) continue;
     std::set<GroupId> passed;  // their first job stays
     for (const Job& job : Range(queue->id, JobState::kReady)) {
-      if (job.flow.needs_waits == 0) passed.insert(job.group);
+      const bool is_letter = AwaitsReserve(job);
+      if (!is_letter && (job.flow.needs_waits == 0 || command.knows_waits))
+        passed.insert(job.group);
       if (passed.contains(job.group)) continue;
-      if (MachineHasGroups(name) ? !report_->is_set_aside(job.id)
-                                 : HasGroup(job) && !GroupsOf(queue->id)->HasTurn(job.group)) {
+      if (MachineHasGroups(name)
+              ? !(is_letter ? report_->is_given_up : report_->is_set_aside)(job.id)
+              : HasGroup(job) && !GroupsOf(queue->id)->HasTurn(job.group)) {
         passed.insert(job.group);
         continue;
       }
-      Use("job is set aside");
-      wakeups_.insert(queue->name);
-      Find(job.id)->state = JobState::kDelayed;
-      Find(job.id)->due = LogTime::Never();
+      if (is_letter) {
+        Use("reserve buries a deferred letter");
+        BuryJob(Find(job.id), BuriedReason::kAttemptsExhausted);
+      } else {
+        Use("job is set aside");
+        wakeups_.insert(queue->name);
+        Find(job.id)->state = JobState::kDelayed;
+        Find(job.id)->due = LogTime::Never();
+      }
       UpdateGroups(*queue, GroupModel::Visited::kChanged);
     }
   }

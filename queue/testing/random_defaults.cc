@@ -50,6 +50,14 @@ enqueue a.fifo group=g , x1 ; guarded whole
 enqueue tale digest=256 ; request=77 guarded
 enqueue tale digest=512 ; request=77 guarded
 )",
+    R"(delete-queue tale
+options tale dead_letter_queue=tale-dead retry=1:0:0:100
+enqueue tale , x1
+reserve tale max=2 lease=1ms ; defer-letters
+expire
+delete NEW/1 ; late
+reserve tale
+)",
     R"(options tale retry=0:1s:9s:200
 enqueue tale lease=1h
 reserve-job NEW

@@ -273,6 +273,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.keep_seconds != 0) out << " keep=" << job.keep_seconds << "s";
   if (job.needs_target) out << " needs_target";
   if (job.is_letter) out << " letter";
+  if (job.defers_letter) out << " defers_letter";
   if (job.awaits_outbox) out << " awaits_outbox";
   if (job.is_oversized) out << " oversized";
   if (job.is_cancelled) out << " cancelled";

@@ -102,9 +102,10 @@ struct ReserveRequest {
   // Tested when the reserve begins and whenever it would get a job: else kQueueChanged. A change or
   // a deletion alone does not end a wait. REQUIRES: 0, or there is one queue.
   QueueRevision revision = {};
-  bool notes_start = false;  // as in a ReserveCommand
-  uint32_t turn = 0;         // the same; the router sets it
-  bool knows_waits = false;  // the same
+  bool notes_start = false;     // as in a ReserveCommand
+  uint32_t turn = 0;            // the same; the router sets it
+  bool knows_waits = false;     // the same
+  bool defers_letters = false;  // the same
   // The leader's own, for the subscribers of its only queue. No other gets a topic's jobs.
   bool for_push = false;
 };
@@ -119,6 +120,7 @@ inline ReserveCommand ReserveCommandOf(const ReserveRequest& request, FeatureLev
                             .notes_start = request.notes_start};
   if (request.queues.size() > 1 && level >= kLevelOfQueueTurns) reserve.turn = request.turn;
   reserve.knows_waits = request.knows_waits && level >= kLevelOfWaits;
+  reserve.defers_letters = request.defers_letters && level >= kLevelOfLapsedLeases;
   reserve.queues.assign(request.queues.begin(), request.queues.end());
   return reserve;
 }

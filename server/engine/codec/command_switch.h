@@ -18,6 +18,8 @@ template <class Body>
 auto SwitchIn([[maybe_unused]] Body& body) {
   if constexpr (requires { body.accepts_lapsed; }) {
     return &body.accepts_lapsed;
+  } else if constexpr (requires { body.defers_letters; }) {
+    return &body.defers_letters;
   } else if constexpr (requires { body.backs_off; }) {
     return &body.backs_off;
   } else if constexpr (requires { body.is_exhausted; }) {

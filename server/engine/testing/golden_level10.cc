@@ -37,6 +37,8 @@ GoldenLines GoldenLevel10Commands() {
   };
   const LeaseRefs leases = {{JobId(35), LeaseToken(2)}};
   add("delete_lapsed", DeleteCommand{.leases = leases, .accepts_lapsed = true});
+  add("reserve_deferring_letters",
+      ReserveCommand{.queues = {"mail"}, .holder = {}, .lease = {}, .defers_letters = true});
   add("complete_exhausted",
       CompleteCommand{.held = leases[0], .mode = CompleteMode::kBury, .is_exhausted = true});
   add("release_backing_off", ReleaseCommand{.leases = leases, .backs_off = true});
@@ -73,6 +75,8 @@ GoldenLines GoldenLevel10Commands() {
 GoldenLines GoldenLevel10Rows(const Job& plain) {
   Job lapsed = plain;
   lapsed.has_lapsed = true;
+  Job deferring = plain;
+  deferring.defers_letter = true;
   QueueRecord extending;
   extending.retiming.Mutable().only_extends = true;
   QueueRecord cancelling;
@@ -93,6 +97,7 @@ GoldenLines GoldenLevel10Rows(const Job& plain) {
   reused.code = OutcomeCode::kRequestIdReused;
   return {
       {"row.job_lapsed", EncodeJobRow(lapsed)},
+      {"row.job_deferring_letter", EncodeJobRow(deferring)},
       {"row.queue_extending_ttl", EncodeQueueRow(extending)},
       {"row.queue_cancel_mode_now", EncodeQueueRow(cancelling)},
       {"row.dedup_content", EncodeDedupRow(held)},

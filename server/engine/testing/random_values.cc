@@ -84,6 +84,7 @@ Job RandomValues::AnyJob(JobId id) {
   if (prng_.Chance(1, 8)) job.tie = static_cast<BatchTie>(prng_.Below(4));
   job.has_own_ttl = prng_.Chance(1, 8);
   job.has_lapsed = prng_.Chance(1, 8);
+  job.defers_letter = prng_.Chance(1, 8);
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -484,6 +485,7 @@ void RandomValues::SetSwitch(CommandBody* any) {
   const bool on = prng_.Chance(1, 4);
   const auto set = [on]([[maybe_unused]] auto& body) {
     if constexpr (requires { body.accepts_lapsed; }) body.accepts_lapsed = on;
+    if constexpr (requires { body.defers_letters; }) body.defers_letters = on;
     if constexpr (requires { body.backs_off; }) body.backs_off = on;
     if constexpr (requires { body.is_exhausted; }) body.is_exhausted = on;
     if constexpr (requires { body.skips_doubles; }) body.skips_doubles = on;

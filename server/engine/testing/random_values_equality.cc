@@ -96,7 +96,7 @@ bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
 bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
   return a.queues == b.queues && a.revision == b.revision && a.notes_start == b.notes_start &&
          a.max == b.max && a.holder == b.holder && a.lease == b.lease && a.turn == b.turn &&
-         a.knows_waits == b.knows_waits;
+         a.knows_waits == b.knows_waits && a.defers_letters == b.defers_letters;
 }
 bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
   return a.job == b.job && a.holder == b.holder && a.lease == b.lease;
@@ -316,7 +316,8 @@ bool Same(const Job& a, const Job& b) {
          a.undelivered == b.undelivered && a.needs_target == b.needs_target &&
          a.is_letter == b.is_letter && a.awaits_outbox == b.awaits_outbox &&
          a.is_oversized == b.is_oversized && a.is_cancelled == b.is_cancelled && a.tie == b.tie &&
-         a.has_own_ttl == b.has_own_ttl && a.has_lapsed == b.has_lapsed;
+         a.has_own_ttl == b.has_own_ttl && a.has_lapsed == b.has_lapsed &&
+         a.defers_letter == b.defers_letter;
 }
 bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
 

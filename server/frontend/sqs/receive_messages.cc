@@ -95,6 +95,7 @@ class Receiving : public std::enable_shared_from_this<Receiving> {
     request.client = call_->client();
     if (loads_ < kReceiveLoadsMax) request.revision = settings_.revision;
     request.notes_start = true;
+    request.defers_letters = true;
     call_->Reserve(std::move(request), [self = shared_from_this()](ExecuteResult result) {
       self->Take(std::move(result));
     });

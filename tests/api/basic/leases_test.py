@@ -55,6 +55,27 @@ class Leases(unittest.TestCase):
         node.basic("Delete", lease=job.lease)
         self.assertEqual(node.jobs_left(), 0)
 
+    def test_a_late_delete_of_a_dead_letter_is_aborted_and_frees_the_slot(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 1 --dead-letter-queue dead")
+        node.add()
+        worker = node.worker(max_run_seconds=1)
+        job = worker.take()
+        wait_until(lambda: node.jobs_left() == 0)
+        self.assertRegex(node.refusal("Delete", lease=job.lease), "^ABORTED: .* a dead letter")
+        next_id = node.add()
+        self.assertEqual(worker.take().id, next_id)
+
+    def test_a_delete_after_a_late_failure_is_aborted(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h")
+        job_id = node.add()
+        job = node.worker(max_run_seconds=1).take()
+        node.await_state(job_id, "delayed")
+        node.basic("Fail", lease=job.lease)
+        self.assertRegex(node.refusal("Delete", lease=job.lease), "^ABORTED: .* Fail has settled")
+        self.assertEqual(node.state(job_id), "delayed")
+
     def test_a_late_permanent_failure_buries(self) -> None:
         node = self.node
         node.text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h --group-runs")

@@ -190,6 +190,11 @@ class Case(unittest.TestCase):
         return wait_until(lambda: self.receive(url, 1, WaitTimeSeconds=WAIT_S_MAX, **fields),
                           f"a message in {url}")[0]
 
+    def give_up(self, url: str, count: int = 1) -> None:
+        """Makes dead letters of the visible messages, which have no receives left."""
+        self.wait_visible(url, count)
+        self.assertEqual(self.receive(url), [])
+
     def begin_poll(self, url: str, **fields: Any) -> http.client.HTTPConnection:
         """Starts a long poll, and returns when it waits."""
         poll = self.node.begin_action("ReceiveMessage", QueueUrl=url, WaitTimeSeconds=WAIT_S_MAX,

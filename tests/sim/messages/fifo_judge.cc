@@ -62,6 +62,12 @@ void FifoJudge::FollowRows(const AppliedCommand& command) {
     }
     const auto known = bodies_.find(id);
     if (known == bodies_.end()) continue;
+    const bool is_given_up =
+        change.after.has_value() ? IsBuried(*change.after) : change.has_departed;
+    if (is_given_up && change.before.value_or(Job()).defers_letter && !IsBuried(*change.before)) {
+      jobs_->Expect(std::holds_alternative<ReserveCommand>(command.decoded.command.body),
+                    "a message becomes a dead letter only at a receive", id, "leaves earlier");
+    }
     if (change.after.has_value()) {
       const bool waited = change.before.has_value() && change.before->awaits_outbox;
       if (change.after->awaits_outbox && !waited) ++jobs_->stats().waiting_letters;

@@ -112,8 +112,15 @@ void MessageClient::Receive(const std::string& queue, Handler handle, Done done)
   };
   const LogDuration lease = is_stopping_ ? LogDuration::Millis(500)
                                          : PickMillis({40, 100, kShortLeaseMax.count() / 1000});
-  client_->TryReserve(queue, static_cast<uint32_t>(random().Between(1, 5)), kLongPoll, received,
-                      lease);
+  ReserveRequest request;
+  request.queues = {queue};
+  request.max = static_cast<uint32_t>(random().Between(1, 5));
+  request.wait = absl::Microseconds(kLongPoll.count());
+  request.lease = lease;
+  request.defers_letters = true;
+  client_->TryCall([&request](Engine* engine,
+                              ExecuteDone answer) { engine->Reserve(request, std::move(answer)); },
+                   kLongPoll, received);
 }
 
 void MessageClient::Fail(const LeaseRefs& leases) {

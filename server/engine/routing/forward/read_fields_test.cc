@@ -120,6 +120,7 @@ TEST(ReadFields, EachLaterFieldRoundTripsAlone) {
       [](QueryResult& r) { r.batches[0].failed_members = 1; },
       [](QueryResult& r) { r.batches[0].stopping = 1; },
       [](QueryResult& r) { r.jobs[0].job.has_lapsed = true; },
+      [](QueryResult& r) { r.jobs[0].job.defers_letter = true; },
       [](QueryResult& r) { r.queues[0].options.cancel_mode = CancelMode::kNow; },
       [](QueryResult& r) { r.queues[0].retiming.Mutable().only_extends = true; },
       [](QueryResult& r) { r.batches[0].is_strict = r.batches[0].is_strict_by_default = true; },

@@ -17,7 +17,7 @@ from tests.compat.sqs.case import (
     name_of,
     redrive,
 )
-from tests.harness.wait import PATIENCE_S
+from tests.harness.wait import PATIENCE_S, wait_until
 
 NOT_FOUND = "ResourceNotFoundException"
 
@@ -100,6 +100,7 @@ class DeadLetters(Case):
         self.hide(url, self.take(url), 0)
         self.take(url, VisibilityTimeout=1)
         for count, source, target in (("4", url, dead), ("5", dead, last)):
+            self.give_up(source)
             letter = self.take(target, VisibilityTimeout=0)
             for key in ("MessageId", "Body", "MessageAttributes", "MD5OfMessageAttributes"):
                 self.assertEqual(letter[key], first[key])
@@ -108,6 +109,19 @@ class DeadLetters(Case):
             self.assertEqual(letter["Attributes"][RECEIVES], count)
             self.assertEqual(letter["Attributes"]["DeadLetterQueueSourceArn"], arn_of(source))
             self.assertEqual(self.counts(source), (0, 0, 0))
+
+    def test_a_late_handler_can_delete_its_message_until_the_next_receive(self) -> None:
+        dead = self.create()
+        url = self.create(RedrivePolicy=redrive(dead))
+        self.send_all(url, "slow", "fails")
+        slow, _ = self.receive(url, VisibilityTimeout=1)
+        wait_until(lambda: self.counts(url)[1] == 0, "the timeout to end")
+        self.assertEqual((self.counts(url), self.counts(dead)), ((2, 0, 0), (0, 0, 0)))
+        self.delete(url, slow)
+        self.send(url, "next")
+        self.assertEqual(bodies(self.receive(url)), ["next"])
+        self.assertEqual(self.take(dead)["Body"], "fails")
+        self.assertEqual(self.counts(dead), (0, 1, 0))
 
     def test_a_late_change_of_visibility_uses_up_no_receive(self) -> None:
         url = self.create(RedrivePolicy=redrive(self.create(), 2))

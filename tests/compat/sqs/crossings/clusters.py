@@ -122,6 +122,7 @@ class ThreeNodes(ClusterCase):
             self.hide(url, message, 0)
         self.lead(2)
         self.hide(url, first, 0)
+        self.give_up(url, len(sent))
         self.wait_visible(dead, len(sent))
         self.sqs.start_message_move_task(SourceArn=arn_of(dead), MaxNumberOfMessagesPerSecond=5)
         self.lead(3)

@@ -134,6 +134,7 @@ class Faults(Case):
         self.send(dead, "in the way")
         self.send(url, "letter", **TYPED)
         old = self.take(url, VisibilityTimeout=0)
+        self.give_up(url)
         node.cli("backup", "create", backup)
 
         def check() -> Any:

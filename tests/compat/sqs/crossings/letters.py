@@ -45,6 +45,7 @@ class EarlierHandles(Case):
         url = self.create(RedrivePolicy=redrive(dead))
         self.send(url)
         old = self.take(url, VisibilityTimeout=0)
+        self.give_up(url)
         self.take(dead, VisibilityTimeout=0)
         self.delete(url, old)
         with self.refused("ReceiptHandleIsInvalid"):
@@ -95,27 +96,29 @@ class LetterOrder(Case):
         for body in "a3", "a2", "b1":
             self.hide(url, received[body], 0)
         self.delete(url, received["b2"])
+        self.give_up(url, 3)
         letter = self.take(dead)
         self.assertEqual(letter["Body"], "b1")
         self.delete(dead, letter)
-        self.assertEqual((self.counts(url), self.counts(dead)), ((0, 3, 0), (0, 0, 0)))
-        self.assertEqual(self.receive(url), [])
+        self.assertEqual((self.counts(url), self.counts(dead)), ((2, 1, 0), (0, 0, 0)))
         return url, received["a1"]
 
     def test_letters_wait_for_an_earlier_message_through_a_restart(self) -> None:
         node = self.start()
         dead = self.create_fifo()
         url, first = self.fail_all_but_the_first(dead)
-        self.assertIn("earlier jobs of the same group", node.cli("why", name_of(url)).stdout)
         node.restart().wait_ready()
         self.hide(url, first, 0)
+        self.give_up(url, 3)
         self.wait_visible(dead, 3)
         self.sqs.start_message_move_task(SourceArn=arn_of(dead))
         self.assertEqual(self.drain(url, 3), ["a1", "a2", "a3"])
 
     def test_they_leave_when_the_earlier_message_is_deleted(self) -> None:
         dead = self.create_fifo()
-        self.delete(*self.fail_all_but_the_first(dead))
+        url, first = self.fail_all_but_the_first(dead)
+        self.delete(url, first)
+        self.give_up(url, 2)
         self.assertEqual(self.drain(dead, 2), ["a2", "a3"])
 
     def test_a_slow_redrive_is_cancelled_and_begun_again(self) -> None:
