@@ -240,7 +240,8 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
 
 void Lifecycle::Retry(QueueState* queue, JobNode* node) {
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
-  if (DefersLetter(*queue, node->job) && !MutantIs(Mutant::kLetterLeavesBeforeReceive)) {
+  if (IsDeferredLetter(node->job, *queue, *globals_) &&
+      !MutantIs(Mutant::kLetterLeavesBeforeReceive)) {
     return MakeReady(queue, node);
   }
   if (IsExhausted(policy, node->job)) {
@@ -398,7 +399,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
 
 void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
   if (IsFinished(node->job)) return Delete(queue, node, MemberEnd::kDone);
-  if (DefersLetter(*queue, node->job)) {
+  if (IsDeferredLetter(node->job, *queue, *globals_)) {
     Unlink(queue, node);
     return Bury(queue, node, BuriedReason::kAttemptsExhausted);
   }

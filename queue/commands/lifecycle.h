@@ -13,7 +13,7 @@
 //     ready                    it is set aside (workflow.h)    delayed
 //     delayed, buried          kick                            ready
 //     ready, delayed           its ttl has ended               buried, or finished
-//     ready                    its turn as a deferred letter   buried (lost_jobs.h)
+//     ready                    its turn as a deferred letter   buried (IsDeferredLetter)
 //     reserved and cancelled   any end of its lease            finished
 //     any                      delete, cancel, replacement     finished (history.h)
 //
@@ -68,6 +68,14 @@ std::optional<JobNote> NoteOfExit(const Job& job, const JobExit& exit, const Tab
 
 // The job is about to leave the buried ones, and stays in its queue. REQUIRES: it is unlinked.
 void RetieUnburied(Job* job, Tables* tables, LogTime now);
+
+// True if the job has no attempts left, but stays ready so that its last worker can still delete
+// it. As in SQS, the reserve that would hand it out buries it. So does the end of its ttl.
+inline bool IsDeferredLetter(const Job& job, const QueueState& queue, const Globals& globals) {
+  const QueueOptions& options = queue.record.options;
+  return job.defers_letter && !options.dead_letter_queue.empty() &&
+         IsExhausted(globals.RetryPolicyOf(options), job);
+}
 
 // Adds to the bytes that the queue counts for the job. `bytes` may be negative.
 inline void AddBytes(QueueState* queue, const Job& job, int64_t bytes) {
@@ -166,11 +174,6 @@ class Lifecycle {
   // Collects a job that a purge has ended.
   void DeletePurged(JobNode* node);
 
-  // See IsDeferredLetter.
-  bool DefersLetter(const QueueState& queue, const Job& job) const {
-    const QueueOptions& options = queue.record.options;
-    return job.defers_letter && IsDeferredLetter(globals_->RetryPolicyOf(options), options, job);
-  }
   // If the queue has no jobs, its linger time begins.
   void NoteIdle(QueueState* queue);
   // If the queue's history is over a limit, an expire command is to trim it soon.

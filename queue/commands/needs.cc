@@ -234,7 +234,7 @@ bool MayPassJobs(const ReserveCommand& command, const QueueState& queue,
   for (auto it = ready.tree().begin(); it != ready.tree().end() && left > 0; ++it, --left) {
     const Job& job = machine.tables.jobs.FindAt(*it)->job;
     if (job.flow.needs_waits != 0 && !command.knows_waits) return true;
-    if (machine.lifecycle.DefersLetter(queue, job)) return true;
+    if (IsDeferredLetter(job, queue, machine.globals)) return true;
   }
   return false;
 }

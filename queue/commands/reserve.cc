@@ -217,7 +217,7 @@ bool FindSource(const ReserveCommand& command, QueueState* queue, size_t* room,
   while (const SetKey* first = queue->ready.First()) {
     JobNode* node = machine->tables.jobs.FindAt(*first);
     const bool has_expired = ExpiryOf(node->job, queue->record) <= machine->now() ||
-                             machine->lifecycle.DefersLetter(*queue, node->job);
+                             IsDeferredLetter(node->job, *queue, machine->globals);
     if (!has_expired && !MustSetAside(node->job, command.knows_waits)) {
       *source = {*first, queue};
       return true;

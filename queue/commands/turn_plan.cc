@@ -155,7 +155,7 @@ class TurnPlanner {
   }
 
   TurnStep::Kind StepFor(const Job& job) const {
-    if (ExpiryOf(job, queue_.record) <= now_ || machine_.lifecycle.DefersLetter(queue_, job)) {
+    if (ExpiryOf(job, queue_.record) <= now_ || IsDeferredLetter(job, queue_, machine_.globals)) {
       return TurnStep::Kind::kExpire;
     }
     return MustSetAside(job, knows_waits_) ? TurnStep::Kind::kSetAside : TurnStep::Kind::kHandOut;
@@ -252,7 +252,7 @@ class TurnPlanner {
       job.state = JobState::kDelayed;
       job.due = LogTime::Never();
     } else if ((options_.on_expiry == ExpiryAction::kBury && !IsChild(job)) ||
-               machine_.lifecycle.DefersLetter(queue_, job)) {
+               IsDeferredLetter(job, queue_, machine_.globals)) {
       job.state = JobState::kBuried;
     }
     if (job.state != JobState::kReady) AddToGroup(job, options_, &state);

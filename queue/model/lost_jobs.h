@@ -44,13 +44,6 @@ inline bool IsExhausted(const RetryPolicy& policy, const Job& job) {
   return policy.max_attempts > 0 && uint64_t{job.failures} + job.losses >= policy.max_attempts;
 }
 
-// True if the job has no attempts left, but stays ready so that its last worker can still delete
-// it. As in SQS, the reserve that would hand it out buries it. So does the end of its ttl.
-inline bool IsDeferredLetter(const RetryPolicy& policy, const QueueOptions& options,
-                             const Job& job) {
-  return job.defers_letter && !options.dead_letter_queue.empty() && IsExhausted(policy, job);
-}
-
 // A basic worker's job keeps its record for this long if a lapsed lease makes it a dead letter.
 // Without the record, a late Delete would look like the repeat of one that succeeded.
 inline constexpr uint32_t kLapsedLetterKeepSeconds = 86'400;

@@ -123,6 +123,7 @@ class Sqs(_SqsFeature):
             self._give_back(message["ReceiptHandle"])
             [message] = self._receive("standard")
         self._give_back(message["ReceiptHandle"])
+        expect(self._receive("standard"), [])  # From level 10, this moves it.
         expect([message["Body"] for message in self._receive("dead", WaitTimeSeconds=20)],
                ["in flight"])
 
