@@ -1,5 +1,6 @@
 """This relay beside an earlier one, on the table that the earlier one creates."""
 
+from tests.outbox import crossings_test, rows_test, warnings_test
 from tests.outbox.case import EARLIER_RELAY, RELAY
 from tests.outbox.chaos import Chaos
 from tests.outbox.gate import GateCase
@@ -28,3 +29,9 @@ class Upgrade(GateCase):
         with Chaos() as chaos:
             chaos.start([EARLIER_RELAY, RELAY, RELAY])
             chaos.phase("each fault once", 3600, chaos.faults)
+
+
+class EarlierRelay(crossings_test.Crossings, rows_test.Rows, warnings_test.Warnings):
+    """The earlier relay alone meets this server's limits and guards."""
+
+    program = EARLIER_RELAY

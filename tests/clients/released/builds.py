@@ -34,6 +34,12 @@ def _copy(checkout: pathlib.Path, library: str, folder: pathlib.Path) -> pathlib
     return folder / "library" / library
 
 
+def server(commit: str, folder: pathlib.Path) -> str:
+    """Returns the holdfast of a release. HOLDFAST_RELEASED may name it, which saves its build."""
+    return os.environ.get("HOLDFAST_RELEASED") or subprocess.check_output(
+        ["tools/build/old_binary", commit, folder], text=True, cwd=ROOT).strip()
+
+
 def python(checkout: pathlib.Path, folder: pathlib.Path, *packages: str) -> pathlib.Path:
     """Returns an interpreter that has the library, Django and `packages`."""
     run("/usr/bin/python3", "-m", "venv", "--system-site-packages", folder / "venv")

@@ -7,7 +7,6 @@ import concurrent.futures
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import traceback
 from collections.abc import Sequence
@@ -54,10 +53,8 @@ def check(holdfast: str, commit: str, languages: Sequence[str], runs: Sequence[s
     """Builds the server of `commit` if it needs one, unless HOLDFAST_RELEASED names it."""
     os.chdir(builds.ROOT)
     with tempfile.TemporaryDirectory(prefix="holdfast-fallbacks-") as folder:
-        old = os.environ.get("HOLDFAST_RELEASED", "")
-        if not old and any(run.startswith("old-") for run in runs):
-            command = ["tools/build/old_binary", commit, folder]
-            old = subprocess.check_output(command, text=True).strip()
+        needs_old = any(run.startswith("old-") for run in runs)
+        old = builds.server(commit, pathlib.Path(folder)) if needs_old else ""
         programs = {language: build(language, pathlib.Path(tempfile.mkdtemp(dir=folder)))
                     for language in languages}
         with concurrent.futures.ProcessPoolExecutor(RUNS_AT_ONCE) as pool:
