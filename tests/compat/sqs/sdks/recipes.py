@@ -5,7 +5,7 @@ import pathlib
 import re
 from collections.abc import Mapping, Sequence
 
-from tests.harness.node import Node
+from tests.harness.node import ACCEPT_OPEN_NODE, Node
 from tests.harness.process import Process, run
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -30,7 +30,8 @@ def create_keys(node: Node) -> dict[str, str]:
     """Runs "Create keys", makes node.cli() an admin, and returns the variables for an SDK."""
     names = ("HOLDFAST_TOKEN", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
     script = f'holdfast() {{ "$0" "$@"; }}\n{block("Create keys", {})}printenv {" ".join(names)}'
-    done = run("bash", "-ec", script, node.binary, env={"HOLDFAST_ENDPOINT": node.address})
+    done = run("bash", "-ec", script.replace("holdfast-data", '"$1"'), node.binary, node.data,
+               env={"HOLDFAST_ENDPOINT": node.address, **ACCEPT_OPEN_NODE})
     values = done.stdout.split()
     assert len(values) == len(names) and values[1].startswith("HF"), done.stderr
     node.client_env[names[0]] = values[0]
