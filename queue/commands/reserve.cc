@@ -216,8 +216,10 @@ bool FindSource(const ReserveCommand& command, QueueState* queue, size_t* room,
                 MachineParts* machine, Source* source) {
   while (const SetKey* first = queue->ready.First()) {
     JobNode* node = machine->tables.jobs.FindAt(*first);
-    const bool has_expired = ExpiryOf(node->job, queue->record) <= machine->now() ||
-                             IsDeferredLetter(node->job, *queue, machine->globals);
+    const bool is_letter = IsDeferredLetter(node->job, *queue, machine->globals);
+    // The room may end before the jobs that waiting reserves could get, and no deadline follows.
+    if (is_letter) machine->tables.queues.Wake(queue);
+    const bool has_expired = is_letter || ExpiryOf(node->job, queue->record) <= machine->now();
     if (!has_expired && !MustSetAside(node->job, command.knows_waits)) {
       *source = {*first, queue};
       return true;

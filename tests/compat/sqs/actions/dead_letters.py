@@ -123,6 +123,16 @@ class DeadLetters(Case):
         self.assertEqual(self.take(dead)["Body"], "fails")
         self.assertEqual(self.counts(dead), (0, 1, 0))
 
+    def test_a_long_poll_passes_any_number_of_messages_without_receives(self) -> None:
+        dead = self.create()
+        url = self.create(RedrivePolicy=redrive(dead))
+        self.send_all(url, *"x" * 40)
+        for message in [message for _ in range(4) for message in self.receive(url)]:
+            self.hide(url, message, 0)
+        self.send(url, "next")
+        self.assertEqual(bodies(self.receive(url, 1, WaitTimeSeconds=20)), ["next"])
+        self.wait_visible(dead, 40)
+
     def test_a_late_change_of_visibility_uses_up_no_receive(self) -> None:
         url = self.create(RedrivePolicy=redrive(self.create(), 2))
         self.send(url)
