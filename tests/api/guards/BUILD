@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+# versions_test.py and stored_work.py need a released binary, so tools/upgrade-test runs them.
+
 exports_files(["terminal.py"])
 
 # The mistakes of docs/destructive-commands.md that no other test makes.
