@@ -58,6 +58,12 @@ expire
 delete NEW/1 ; late
 reserve tale
 )",
+    R"(options tale max_reserved=1
+enqueue tale
+reserve-job NEW lease=1h
+purge tale ; await-leases
+delete-queue tale
+)",
     R"(options tale retry=0:1s:9s:200
 enqueue tale lease=1h
 reserve-job NEW

@@ -85,7 +85,7 @@ TEST(JobRow, IsStrict) {
                  [](const std::string& row) { return DecodeJobRow(JobId(1), row).status(); });
   }
   std::string row = EncodeJobRow(Job());
-  for (const char state : {'\x04', '\x0f', '\x44', '\xf8'}) {
+  for (const char state : {'\x04', '\x0f', '\x44', '\xfc'}) {
     row[1] = state;
     EXPECT_FALSE(DecodeJobRow(JobId(1), row).ok());
   }
