@@ -11,6 +11,7 @@
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/step_codec.h"
 
 namespace holdfast {
 namespace {
@@ -49,8 +50,12 @@ GoldenLines GoldenLevel10Commands() {
   add("purge_awaiting_leases", PurgeQueueCommand{.queue = "mail", .awaits_leases = true});
   add("purge_rejecting_waiting",
       PurgeQueueCommand{.queue = "mail", .states = 2, .rejects_waiting = true});
+  const std::string message = EncodeStep({.kind = StepKind::kMessage,
+                                          .name = "paid",
+                                          .result = {.kind = ResultKind::kJson, .value = "7"},
+                                          .message_id = "e1"});
   add("send_rejecting_missing",
-      SendCommand{.queue = "mail", .key = "k", .step = "\x0d\x01m", .rejects_missing = true});
+      SendCommand{.queue = "mail", .key = "k", .step = message, .rejects_missing = true});
   add("configure_extending_ttl", ConfigureQueueCommand{.queue = "mail", .extends_ttl = true});
   add("update_group_keeping_order",
       UpdateGroupCommand{.queue = "mail", .group = "g", .keeps_order = true});
