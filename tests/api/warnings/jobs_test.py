@@ -74,6 +74,15 @@ class JobsTest(WarningCase):
         self.quiet("Enqueue", **call)
         self.assertEqual(self.jobs_by_state(), {"ready": 2})
 
+    def test_duplicates_need_no_room(self) -> None:
+        self.start()
+        self.set_queue(max_jobs=2)
+        first = self.enqueue(dedup_key="a")
+        a, b, c = ({"dedup_key": key} for key in "abc")
+        self.failed(507, "QUEUE_FULL_JOBS", "Enqueue", queue="q", jobs=[b, c])
+        results = self.quiet("Enqueue", queue="q", jobs=[a, b, b])["results"]
+        self.assertEqual((results[0]["job_id"], self.jobs_by_state()), (first, {"ready": 2}))
+
     def test_full_group_is_named(self) -> None:
         self.start()
         self.set_queue(group_max_jobs=1)

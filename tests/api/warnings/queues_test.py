@@ -64,6 +64,15 @@ class QueuesTest(WarningCase):
         self.assertEqual(self.node.reserve("q"), [])
         self.assertEqual(self.jobs_by_state(), {"ready": 1, "buried": 1})
 
+    def test_cancelled_job_counts_toward_max_reserved_until_it_is_settled(self) -> None:
+        self.set_queue(max_reserved=1)
+        first, second = self.enqueue(), self.enqueue()
+        (running,) = self.node.reserve("q")
+        self.node.call("DeleteJobs", job_ids=[first], cancel_reserved=True)
+        self.assertEqual(self.node.reserve("q"), [])
+        self.post("Delete", leases=[running["lease"]])
+        self.assertEqual([job["id"] for job in self.node.reserve("q")], [second])
+
     def test_runs_wait_unless_the_call_names_a_mode(self) -> None:
         self.assertEqual(self.set_queue(group_runs=True)["group_failure"], "GROUP_FAILURE_WAIT")
         for _ in range(2):

@@ -124,6 +124,8 @@ class ImportTest(binlogs.TestCase):
         said = self.imported()
         self.assertEqual((said["imported"], said["imported_before"]), (1, 2))
         self.assertEqual(set(self.jobs()), {b"two", b"three"})
+        self.holdfast("purge", "default")
+        self.assertEqual(self.imported()["imported"], 0)
 
     def test_killed_in_the_middle_and_run_again(self):
         jobs = 30000

@@ -152,6 +152,7 @@ class Formats(unittest.TestCase):
                          [f"sha256:{hashlib.sha256(rootfs).hexdigest()}"])
         self.assertEqual((config["architecture"], config["created"]),
                          ("arm64", "2023-11-14T22:13:20Z"))
+        self.assertNotIn("HOLDFAST_AUTH", str(config["config"]["Env"]))
         self.assertIn("HOLDFAST_LISTEN_HTTP=[::]:7480", config["config"].pop("Env"))
         self.assertEqual(config["config"], {
             "User": "65532:65532", "Volumes": {"/var/lib/holdfast": {}},
