@@ -184,6 +184,22 @@ function rules(connect) {
     assert.deepEqual([job.data, next.data], [2, 3]);
   });
 
+  test('a batch waits for a kicked job', async () => {
+    const batch = hf.batch('rejoin', 'b');
+    await batch.add(1);
+    await hf.bury((await hf.reserve('rejoin'))[0]);
+    await hf.kick('rejoin', 1);
+    const { pending, failed } = await hf.getBatch('rejoin', 'b');
+    assert.deepEqual([pending, failed], [1, 0]);
+  });
+
+  test('runs wait, and their follow-ups inherit the group', async () => {
+    assert.equal((await hf.updateQueue('heirs', { groupRuns: true })).groupFailure, 'wait');
+    await hf.enqueue('heirs', 1, { group: 'anna' });
+    await hf.complete((await hf.reserve('heirs'))[0], [{ queue: 'heirs', data: 2 }]);
+    assert.equal((await hf.reserve('heirs', { wait: '20s' }))[0].group, 'anna');
+  });
+
   test('a lease ends with its verdict', async () => {
     await hf.updateQueue('leases', { retryPolicy: {} });
     await hf.enqueue('leases', {});
@@ -355,6 +371,27 @@ describe('FakeHoldfast', () => {
     await assert.rejects(hf.enqueue('mail', {}), { name: 'Unavailable', outcomeKnown: true });
     hf.connect();
     await hf.enqueue('mail', {});
+  });
+
+  test('a waiting job stops an equal one after its window', async () => {
+    const [hf, later] = [new FakeHoldfast(), { dedupKey: 'k', delay: '1h' }];
+    const first = await hf.enqueue('q', 1, later);
+    hf.advance('6m');
+    assert.equal(await hf.enqueue('q', 1, later), first);
+    assert.notEqual(await hf.enqueue('q', 1, { dedupKey: 'k' }), first);
+  });
+
+  test('a guard or an adoption is an error', async () => {
+    const [hf, key] = [new FakeHoldfast(), { dedupKey: 'k' }];
+    await assert.rejects(hf.enqueue('q', 1, { delay: '2h', ttl: '1h' }), /delay_beyond_ttl/);
+    await hf.enqueue('cancelled', 1, key);
+    await hf.cancelJob((await hf.reserve('cancelled'))[0].id);
+    await assert.rejects(hf.enqueue('cancelled', 1, key), /duplicate_of_cancelled_job/);
+    await hf.enqueue('q', 1, { ...key, dedupScope: 'done' });
+    await hf.bury((await hf.reserve('q'))[0]);
+    await hf.enqueue('q', 1, key);
+    await assert.rejects(hf.kick('q', 1), /kick_doubles_job/);
+    await assert.rejects(hf.batch('q').add(1, key), /duplicate of a job/);
   });
 
   test('a handler can be called with a job of its own', () => {

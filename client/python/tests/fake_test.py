@@ -10,6 +10,7 @@ from holdfast_queue import (
     AsyncClient,
     Bury,
     FakeHoldfast,
+    FollowUp,
     Job,
     QueueFull,
     Retry,
@@ -152,6 +153,41 @@ class FakeTest(unittest.TestCase):
         self.assertTrue(caught.exception.outcome_known)
         with self.assertRaises(TypeError):
             self.fake.enqueue("mail", {"a set": {1, 2}})
+
+    def test_a_waiting_job_stops_an_equal_one_after_its_window(self) -> None:
+        first = self.fake.enqueue("mail", 1, dedup_key="a", delay="1h")
+        self.fake.advance("6m")
+        self.assertEqual(self.fake.enqueue("mail", 1, dedup_key="a", delay="1h"), first)
+        self.assertNotEqual(self.fake.enqueue("mail", 1, dedup_key="a"), first)
+
+    def test_a_batch_waits_for_a_kicked_job(self) -> None:
+        batch = self.fake.batch("mail", "b", on_success=FollowUp("done"))
+        batch.add(1)
+        self.fake.bury(self.fake.reserve("mail")[0])
+        self.fake.kick("mail", 1)
+        batch.close()
+        self.fake.drain(self.worker())
+        self.assertEqual(len(self.fake.jobs("done")), 1)
+
+    def test_runs_wait_and_their_follow_ups_inherit_the_group(self) -> None:
+        self.assertEqual(self.fake.update_queue("next", group_runs=True).group_failure, "wait")
+        self.fake.enqueue("mail", 1, group="anna")
+        self.fake.drain(self.worker(lambda job: job.follow_up("next", 2)))
+        self.assertEqual([job.group for job in self.fake.jobs("next")], ["anna"])
+
+    def test_a_guard_or_an_adoption_is_an_error(self) -> None:
+        self.fake.enqueue("cancelled", 1, dedup_key="a")
+        self.fake.cancel_job(self.fake.reserve("cancelled")[0].id)
+        self.fake.enqueue("mail", 1, dedup_key="a", dedup_scope="done")
+        self.fake.bury(self.fake.reserve("mail")[0])
+        self.fake.enqueue("mail", 1, dedup_key="a", dedup_scope="done")
+        for what, call in {
+            "delay_beyond_ttl": lambda: self.fake.enqueue("mail", 1, delay="2h", ttl="1h"),
+            "duplicate_of_cancelled_job": lambda: self.fake.enqueue("cancelled", 1, dedup_key="a"),
+            "kick_doubles_job": lambda: self.fake.kick("mail", 1),
+            "duplicate of a job": lambda: self.fake.batch("mail").add(1, dedup_key="a"),
+        }.items():
+            self.assertRaisesRegex(ValueError, f"does not model .*{what}", call)
 
     def test_the_middleware_runs_around_the_handler(self) -> None:
         def middleware(job, run):

@@ -62,7 +62,8 @@ class SettingsTest(unittest.TestCase):
 
     def test_the_fake_models_no_warning_of_the_server(self) -> None:
         fake = FakeHoldfast(warnings="error")
-        fake.enqueue("mail", 1, **TOO_LATE)
+        fake.update_queue("mail", group_ordered=True)
+        fake.enqueue("mail", 1)
         self.assertEqual(len(fake.jobs("mail")), 1)
 
 

@@ -49,7 +49,7 @@ export class FakeBatch {
     const { queue, name, state, cancelRequested, counts } = this;
     const createTime = toTimestamp(this.createdAt);
     const endTime = state === BatchState.ENDED ? toTimestamp(this.endedAt) : undefined;
-    return { queue, name, state, cancelRequested, ...counts, createTime, endTime };
+    return { queue, name, state, cancelRequested, ...counts, createTime, endTime, strict: true };
   }
 
   amend({ onSuccess, onEnd, keep }: BatchSpec): void {
@@ -61,6 +61,14 @@ export class FakeBatch {
   join(): void {
     this.counts.total += 1n;
     this.counts.pending += 1n;
+  }
+
+  /** For a buried job that is kicked. False: the batch waits no longer. */
+  rejoin(): boolean {
+    if (this.state === BatchState.ENDED || this.cancelRequested) return false;
+    this.counts.failed -= 1n;
+    this.counts.pending += 1n;
+    return true;
   }
 
   leave(end: MemberEnd): void {
@@ -77,7 +85,7 @@ export class FakeBatch {
     this.endedAt = now;
     const succeeded = done === total && !this.cancelRequested;
     for (const next of succeeded ? [this.onSuccess, this.onEnd] : [this.onEnd]) {
-      const facts = { endedBatch: this.message };
+      const facts = { endedBatch: { ...this.message, strict: false } };
       if (next !== undefined) outbox.push({ queue: next.queue ?? '', spec: next.job ?? {}, facts });
     }
   }

@@ -16,7 +16,7 @@ import {
   type JobSpec,
   JobState,
 } from '../generated/holdfast/v1/job';
-import type { Queue } from '../generated/holdfast/v1/queue';
+import { GroupFailure, type Queue } from '../generated/holdfast/v1/queue';
 import { sizeOf } from '../model/job_spec';
 
 const DEFAULT_PRIORITY = 1024;
@@ -96,6 +96,7 @@ export function newQueue(name: string, now: number): StoredQueue {
 export function setOptions(queue: StoredQueue, changed: Queue): void {
   const options = { ...queue.options, ...changed };
   options.labels = withReservedLabels(options.labels, queue.options.labels);
+  if (options.groupRuns && !queue.options.groupRuns) options.groupFailure ||= GroupFailure.WAIT;
   if (!isDeepStrictEqual(options, queue.options)) queue.revision = ++lastRevision;
   queue.options = options;
 }

@@ -6,6 +6,7 @@ import type { MemberEnd, OutboxEntry } from './fake_batch';
 import { type QueueView, jobsIn } from './fake_groups';
 import { FakeHistory } from './fake_history';
 import { toLetter } from './fake_letters';
+import { notModelled } from './fake_modelled';
 import { type StoredJob, type StoredQueue, newJob, newQueue } from './fake_records';
 import {
   BuriedReason,
@@ -29,18 +30,26 @@ const MEMBER_ENDS = new Map<JobOutcome | undefined, MemberEnd>([
 
 const REMOVALS: unknown[] = [JobOutcome.CANCELLED, JobOutcome.PURGED, JobOutcome.EXPIRED];
 
+function content({ body, attributes = {}, group = '' }: JobSpec): string {
+  return JSON.stringify([body?.toString('hex') ?? '', attributes, group]);
+}
+
 export class FakeState {
   now = Date.UTC(2030, 0, 1);
   readonly jobs = new Map<number, StoredJob>();
   readonly queues = new Map<string, StoredQueue>();
   readonly outbox: OutboxEntry[] = [];
   readonly history = new FakeHistory();
+  /** Jobs whose key has no scope, and that have left as dead letters. */
+  readonly lettered = new Set<number>();
   /** Waits that want to hear of the next change. */
   readonly sleepers = new Set<() => void>();
   /** Lets the outbox and the batches go on. */
   runWorkflows = (): void => undefined;
   private lastId = 0;
   private replaced: StoredJob | undefined;
+  /** Jobs that were removed after their start. */
+  private readonly cutShort = new Set<number>();
 
   /** Does what follows from a change. */
   deliver(): void {
@@ -61,9 +70,11 @@ export class FakeState {
   repeated(queue: string, spec: JobSpec): number | undefined {
     this.replaced = undefined;
     const earlier = this.queue(queue).dedup.get(spec.dedupKey ?? '');
-    if (earlier === undefined || earlier.until <= this.now) return undefined;
+    if (earlier === undefined) return undefined;
     const job = this.jobs.get(earlier.id);
+    if (earlier.until <= this.now) return job && this.awaitsSame(job, spec) ? job.id : undefined;
     if (job === undefined && earlier.until === Infinity) return undefined;
+    if (this.cutShort.has(earlier.id)) throw notModelled('the guard duplicate_of_cancelled_job');
     if (job !== undefined) job.keepMs = Math.max(job.keepMs, fromDuration(spec.keepFinished));
     const waits = job?.state === JobState.READY || job?.state === JobState.DELAYED;
     if (!waits || spec.onRepeat !== OnRepeat.REPLACE) return earlier.id;
@@ -72,11 +83,28 @@ export class FakeState {
     return undefined;
   }
 
+  /** Whether a job stops this one although its window has ended. */
+  private awaitsSame(job: StoredJob, spec: JobSpec): boolean {
+    const queue = this.queue(job.queue);
+    const chosen = [job.spec, spec].some((one) => one.dedupScope || one.dedupWindow);
+    const window = fromDuration(queue.options.dedupWindow) || DEFAULT_DEDUP_MS;
+    if (chosen || window !== DEFAULT_DEDUP_MS || spec.onRepeat === OnRepeat.REPLACE) return false;
+    const due = ({ state, until }: StoredJob): number =>
+      state === JobState.DELAYED ? until : this.now;
+    const waits = job.firstStartedAt === undefined && job.expiresAt === Infinity;
+    const isEarlier = due(newJob(0, queue, spec, this.now)) < due(job) - 5_000;
+    return waits && !isEarlier && content(spec) === content(job.spec);
+  }
+
   /** Follows `repeated`. Returns the id of the new job. */
   add(queueName: string, spec: JobSpec): number {
     const queue = this.queue(queueName);
     const id = ++this.lastId;
-    this.jobs.set(id, newJob(id, queue, spec, this.now, this.replaced));
+    const job = newJob(id, queue, spec, this.now, this.replaced);
+    if (job.state === JobState.DELAYED && job.expiresAt <= job.until) {
+      throw notModelled('the guard delay_beyond_ttl');
+    }
+    this.jobs.set(id, job);
     queue.enqueued += 1;
     if (!queue.groups.turns.has(spec.group ?? '')) queue.groups.updateTurns(this.view(queue));
     if (spec.dedupKey) {
@@ -174,8 +202,6 @@ export class FakeState {
   /** Lets a follow-up take the key of its job, which is done. */
   passKey(job: StoredJob, { queue, spec, joins }: OutboxEntry): void {
     if (queue !== job.queue || spec.dedupKey !== job.spec.dedupKey || joins) return;
-    const content = ({ body, attributes = {}, group = '' }: JobSpec): string =>
-      JSON.stringify([body?.toString('hex') ?? '', attributes, group]);
     const waits = fromDuration(spec.delay) > 0 || spec.runAt !== undefined;
     if (waits || content(spec) !== content(job.spec)) this.endWindow(job);
   }
@@ -243,18 +269,28 @@ export class FakeState {
     if (job.group && groupFailure === GroupFailure.STOP) return;
     if (!target || reason === BuriedReason.BY_WORKER || job.facts?.origin) return;
     this.outbox.push(toLetter(job, target, this.now));
+    if (!job.spec.dedupScope) this.lettered.add(job.id);
     this.delete(job, { outcome: JobOutcome.DEAD_LETTER, targetQueue: target });
   }
 
   delete(job: StoredJob, end: JobEnd = { outcome: JobOutcome.CANCELLED }): void {
     job.batch?.leave(MEMBER_ENDS.get(end.outcome) ?? 'cancelled');
-    if (job.firstStartedAt === undefined && REMOVALS.includes(end.outcome)) this.endWindow(job);
+    if (REMOVALS.includes(end.outcome)) {
+      if (job.firstStartedAt === undefined) this.endWindow(job);
+      else if (!job.spec.dedupScope) this.cutShort.add(job.id);
+    }
     this.history.finish(job, end, this.queue(job.queue).options, this.now);
     this.jobs.delete(job.id);
   }
 
   kick(job: StoredJob): void {
     if (job.state === JobState.BURIED) {
+      const isRival = ({ state, spec }: StoredJob): boolean =>
+        state !== JobState.BURIED && spec.dedupKey === job.spec.dedupKey;
+      if (job.spec.dedupKey && this.view(this.queue(job.queue)).jobs.some(isRival)) {
+        throw notModelled('the guard kick_doubles_job');
+      }
+      if (job.failedIn?.rejoin()) [job.batch, job.failedIn] = [job.failedIn, undefined];
       job.attempts = 0;
       job.failures = 0;
       job.buriedReason = BuriedReason.UNSPECIFIED;

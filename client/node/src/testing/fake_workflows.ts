@@ -6,6 +6,7 @@ import { fromDuration } from '../model/duration';
 import { fromStatus } from '../model/errors';
 import { FakeBatch, type OutboxEntry } from './fake_batch';
 import { invalid, refusal } from './fake_errors';
+import { notModelled } from './fake_modelled';
 import type { StoredJob } from './fake_records';
 import type { FakeState } from './fake_state';
 import type {
@@ -14,18 +15,18 @@ import type {
   EnqueueResult,
 } from '../generated/holdfast/v1/enqueue';
 import type { GetBatchRequest, ListBatchesRequest } from '../generated/holdfast/v1/holdfast';
-import {
-  type Batch,
-  BatchState,
-  JobOutcome,
-  type JobSpec,
-  JobState,
-} from '../generated/holdfast/v1/job';
+import { type Batch, BatchState, JobOutcome, type JobSpec } from '../generated/holdfast/v1/job';
+import { GroupFailure, type Queue } from '../generated/holdfast/v1/queue';
 import { CompleteMode, type CompleteRequest } from '../generated/holdfast/v1/settle';
 
 /** A queue's name has no spaces. */
 function keyOf(queue = '', name = ''): string {
   return `${queue} ${name}`;
+}
+
+function isOrdered({ groupRuns, groupMaxReserved, groupFailure }: Queue): boolean {
+  const waits = groupFailure === GroupFailure.WAIT || groupFailure === GroupFailure.STOP;
+  return Boolean(groupRuns) || (groupMaxReserved === 1n && waits);
 }
 
 export class FakeWorkflows {
@@ -59,7 +60,10 @@ export class FakeWorkflows {
   /** REQUIRES: the request has the job's lease. */
   complete(job: StoredJob, request: CompleteRequest): void {
     const { followUps = [], mode, failure, delay, result, worker } = request;
-    const entries = followUps.map(({ queue = '', job: spec = {}, joinBatch }) => {
+    const isDone = mode !== CompleteMode.FAIL && mode !== CompleteMode.BURY;
+    const entries = followUps.map(({ queue = '', job: own = {}, joinBatch }) => {
+      const inherits = isDone && !own.group && isOrdered(this.state.queue(queue).options);
+      const spec = inherits ? { ...own, group: job.group } : own;
       const joins = joinBatch ? job.batch : undefined;
       if (joins === undefined || queue === job.queue) return { queue, spec, joins };
       throw invalid('follow_ups', 'has a job with join_batch for another queue');
@@ -92,10 +96,7 @@ export class FakeWorkflows {
     if (batch.state === BatchState.ENDED || batch.cancelRequested) return batch.message;
     batch.state = BatchState.CLOSED;
     batch.cancelRequested = true;
-    for (const job of this.state.jobs.values()) {
-      const wasKicked = job.failedIn === batch && job.state !== JobState.BURIED;
-      if (job.batch === batch || wasKicked) this.state.delete(job);
-    }
+    for (const job of this.state.jobs.values()) if (job.batch === batch) this.state.delete(job);
     batch.endIfDue(this.state.outbox, this.state.now);
     return batch.message;
   }
@@ -128,8 +129,13 @@ export class FakeWorkflows {
 
   private arrive({ queue, spec, joins, facts, failureRecords = [] }: OutboxEntry): EnqueueResult {
     const result = this.add(queue, spec);
-    const job = result.deduplicated ? undefined : this.state.jobs.get(Number(result.jobId));
-    if (job === undefined) return result;
+    const id = Number(result.jobId);
+    const job = this.state.jobs.get(id);
+    if (joins && result.deduplicated) {
+      const isOutside = job ? joins !== (job.batch ?? job.failedIn) : this.state.lettered.has(id);
+      if (isOutside) throw notModelled('a batch with a duplicate of a job outside it');
+    }
+    if (job === undefined || result.deduplicated) return result;
     job.facts = facts;
     job.failureRecords.push(...failureRecords);
     job.batch = joins;

@@ -27,7 +27,7 @@ class FakeBatch:
 
     def __init__(self, queue: str, name: str, now: float) -> None:
         self.info = messages.Batch(
-            queue=queue, name=name, state=BATCH_OPEN, create_time=to_proto(now)
+            queue=queue, name=name, state=BATCH_OPEN, create_time=to_proto(now), strict=True
         )
         self.gone_at = float("inf")
         self._follow_ups: dict[str, Any] = {}
@@ -42,6 +42,14 @@ class FakeBatch:
         self.info.total += 1
         self.info.pending += 1
 
+    def rejoin(self) -> bool:
+        """For a buried job that is kicked. False: the batch waits no longer."""
+        if self.info.state == BATCH_ENDED or self.info.cancel_requested:
+            return False
+        self.info.failed -= 1
+        self.info.pending += 1
+        return True
+
     def leave(self, end: str) -> None:
         """end: "done", "failed" or "cancelled"."""
         self.info.pending -= 1
@@ -55,6 +63,8 @@ class FakeBatch:
         info.MergeFrom(messages.Batch(state=BATCH_ENDED, end_time=to_proto(now)))
         self.gone_at = now + self._keep
         succeeded = info.done == info.total and not info.cancel_requested
+        ended = messages.Batch.FromString(info.SerializeToString())
+        ended.strict = False
         for name in ("on_success", "on_end") if succeeded else ("on_end",):
             if (one := self._follow_ups.get(name)) is not None:
-                outbox.append(OutboxEntry(one.queue, one.job, facts={"ended_batch": info}))
+                outbox.append(OutboxEntry(one.queue, one.job, facts={"ended_batch": ended}))

@@ -15,6 +15,7 @@ from .._model._durations import from_proto, to_proto
 from .._model._errors import Unavailable, from_status
 from .._model._methods import READ_ONLY
 from .._model._protocol import (
+    GROUP_FAILURE_WAIT,
     KICK_BURIED_ELSE_DELAYED,
     KICK_DELAYED,
     METHODS,
@@ -368,6 +369,8 @@ class FakeServer:
         for name in request.update_mask.paths:
             options.ClearField(name)
         options.MergeFrom(request.queue)
+        if options.group_runs and not (before.group_runs or options.group_failure):
+            options.group_failure = GROUP_FAILURE_WAIT
         options.labels.update(_reserved_labels(options) or _reserved_labels(before))
         if options != before:
             options.revision = next(self._state.revisions)

@@ -29,12 +29,17 @@ from .._model._steps import Alarm
 from ._fake_batches import FakeBatch, OutboxEntry
 from ._fake_groups import Bucket, FakeGroups
 from ._fake_history import FakeHistory
+from ._fake_rules import not_modelled
 
 READY, DELAYED, RESERVED, BURIED = "ready", "delayed", "reserved", "buried"
 DEFAULT_PRIORITY, DEFAULT_LEASE_S, DEFAULT_WINDOW_S = 1024, 60.0, 300.0
 BY_WORKER, ATTEMPTS_EXHAUSTED, EXPIRED = 1, 2, 3  # why a job is buried
 ENDLESS = float("inf")
 _MEMBER_ENDS = {OUTCOME_DONE: "done", OUTCOME_EXPIRED: "failed"}  # how a batch counts them
+
+
+def _content(spec: Any) -> tuple[Any, ...]:
+    return spec.body, spec.attributes, spec.group
 
 
 @dataclass
@@ -99,9 +104,11 @@ class FakeState:
         self.run_workflows: Callable[[], None] = lambda: None  # lets the outbox and batches go on
         self.history = FakeHistory()
         self.sleepers: set[Alarm] = set()  # waits that want to hear of the next change
+        self.lettered: set[int] = set()  # jobs whose key has no scope, that left as dead letters
         self.revisions = itertools.count(1)
         self._ids = 0
         self._replaced: Stored | None = None
+        self._cut_short: set[int] = set()  # jobs that were removed after their start
 
     def deliver(self) -> None:
         """Does what follows from a change."""
@@ -139,8 +146,12 @@ class FakeState:
         self._replaced = None
         job_id, until = self.queue(name).dedup.get(spec.dedup_key, (0, 0.0))
         job = self.jobs.get(job_id)
-        if until <= self.now or (job is None and until == ENDLESS):
+        if until <= self.now:
+            return job_id if job is not None and self._awaits_same(job, spec) else None
+        if job is None and until == ENDLESS:
             return None
+        if job_id in self._cut_short:
+            raise not_modelled("the guard duplicate_of_cancelled_job")
         if job is not None:
             job.keep = max(job.keep, from_proto(spec.keep_finished))
         if job is None or job.state not in (READY, DELAYED) or spec.on_repeat != ON_REPEAT_REPLACE:
@@ -148,6 +159,16 @@ class FakeState:
         self.delete(job, OUTCOME_REPLACED, successor_job_id=self._ids + 1)
         self._replaced = job
         return None
+
+    def _awaits_same(self, job: Stored, spec: Any) -> bool:
+        """Whether a job stops this one although its window has ended."""
+        chosen = any(one.dedup_scope or one.HasField("dedup_window") for one in (job.spec, spec))
+        window = from_proto(self.queue(job.queue).options.dedup_window) or DEFAULT_WINDOW_S
+        if chosen or window != DEFAULT_WINDOW_S or spec.on_repeat == ON_REPEAT_REPLACE:
+            return False
+        waits = not job.token and job.ends_at == ENDLESS
+        is_earlier = self.now + max(self._delay_of(spec), 0) < job.ready_at - 5
+        return waits and not is_earlier and _content(spec) == _content(job.spec)
 
     def add(self, name: str, spec: Any) -> int:
         """Follows repeated(). Returns the id of the new job."""
@@ -157,6 +178,8 @@ class FakeState:
         lease = from_proto(spec.lease) or from_proto(queue.options.default_lease)
         job = Stored(self._ids, name, spec, priority, lease or DEFAULT_LEASE_S, self.now)
         ttl = from_proto(spec.ttl) or from_proto(queue.options.ttl)
+        if 0 < ttl <= self._delay_of(spec):
+            raise not_modelled("the guard delay_beyond_ttl")
         job.ends_at = self.now + ttl if ttl else ENDLESS
         job.keep = max(from_proto(spec.keep_finished), self._replaced.keep if self._replaced else 0)
         self._delay(job)
@@ -171,10 +194,14 @@ class FakeState:
             queue.dedup[spec.dedup_key] = (job.id, self.now + (window or DEFAULT_WINDOW_S))
         return job.id
 
-    def _delay(self, job: Stored) -> None:
-        spec, delay = job.spec, from_proto(job.spec.delay)
+    def _delay_of(self, spec: Any) -> float:
+        delay = from_proto(spec.delay)
         if spec.HasField("run_at"):
             delay = self.own_time(from_proto(spec.run_at)) - self.now
+        return min(delay, from_proto(spec.max_delay) or ENDLESS)
+
+    def _delay(self, job: Stored) -> None:
+        spec, delay = job.spec, self._delay_of(job.spec)
         if longest := from_proto(spec.max_delay):
             job.created_at = (self._replaced or job).created_at
             delay = min(delay, job.created_at + longest - self.now)
@@ -251,7 +278,7 @@ class FakeState:
     def pass_key(self, job: Stored, follow_up: Any) -> None:
         """Lets a follow-up take the key of its job, which is done."""
         own, spec = job.spec, follow_up.job
-        is_copy = (spec.body, spec.attributes, spec.group) == (own.body, own.attributes, own.group)
+        is_copy = _content(spec) == _content(own)
         waits = from_proto(spec.delay) or spec.HasField("run_at")
         has_key = (follow_up.queue, spec.dedup_key) == (job.queue, own.dedup_key)
         if has_key and not follow_up.join_batch and (waits or not is_copy):
@@ -314,6 +341,8 @@ class FakeState:
         )
         facts = {**job.facts, "origin": origin}
         self.outbox.append(OutboxEntry(target, spec, None, facts, list(job.failure_records)))
+        if not job.spec.dedup_scope:
+            self.lettered.add(job.id)
         self.delete(job, OUTCOME_DEAD_LETTER, target_queue=target)
 
     def _leave_batch(self, job: Stored, end: str) -> None:
@@ -323,6 +352,11 @@ class FakeState:
 
     def kick(self, job: Stored) -> None:
         if job.state == BURIED:
+            others = self.of(job.queue, READY, DELAYED, RESERVED)
+            if (key := job.spec.dedup_key) and any(one.spec.dedup_key == key for one in others):
+                raise not_modelled("the guard kick_doubles_job")
+            if job.failed_in is not None and job.failed_in.rejoin():
+                job.batch, job.failed_in = job.failed_in, None
             job.attempts = job.failures = job.buried_reason = 0
             job.ends_at = job.ends_at if job.ends_at > self.now else ENDLESS
         job.state = READY
@@ -337,8 +371,11 @@ class FakeState:
     def delete(self, job: Stored, outcome: int = OUTCOME_CANCELLED, **end: Any) -> None:
         """end: further fields of its JobEnd."""
         self._leave_batch(job, _MEMBER_ENDS.get(outcome, "cancelled"))
-        if outcome in (OUTCOME_CANCELLED, OUTCOME_PURGED, OUTCOME_EXPIRED) and not job.token:
-            self._end_window(job)
+        if outcome in (OUTCOME_CANCELLED, OUTCOME_PURGED, OUTCOME_EXPIRED):
+            if not job.token:
+                self._end_window(job)
+            elif not job.spec.dedup_scope:
+                self._cut_short.add(job.id)
         options = self.queue(job.queue).options
         self.history.finish(job, {"outcome": outcome, **end}, options, self.now)
         del self.jobs[job.id]

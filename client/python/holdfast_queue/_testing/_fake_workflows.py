@@ -14,14 +14,15 @@ from .._model._protocol import (
     BATCH_OPEN,
     COMPLETE_BURY,
     COMPLETE_FAIL,
+    GROUP_FAILURE_NEXT,
     OUTCOME_DONE,
     RELEASE_FAIL,
     messages,
 )
 from ._fake_batches import FakeBatch, OutboxEntry
-from ._fake_rules import invalid
+from ._fake_rules import invalid, not_modelled
 from ._fake_schedules import SchedulingFakeServer
-from ._fake_state import BURIED, FakeState, Stored
+from ._fake_state import FakeState, Stored
 
 
 def _refusal(reason: str, code: str, message: str) -> HoldfastError:
@@ -64,15 +65,29 @@ class WorkflowFakeServer(SchedulingFakeServer):
         if batch is not None and result.get("deduplicated") is False:
             self._state.jobs[result["job_id"]].batch = batch
             batch.join()
+        elif batch is not None and result.get("deduplicated"):
+            earlier = self._state.jobs.get(result["job_id"])
+            is_outside = earlier is not None and batch is not (earlier.batch or earlier.failed_in)
+            if is_outside or result["job_id"] in self._state.lettered:
+                raise not_modelled("a batch with a duplicate of a job outside it")
         return result
 
+    def _is_ordered(self, name: str) -> bool:
+        options = self._state.queue(name).options
+        in_turn = options.group_max_reserved == 1 and options.group_failure > GROUP_FAILURE_NEXT
+        return bool(options.group_runs or in_turn)
+
     def _Complete(self, request: Any) -> dict[str, Any]:
+        is_done = request.mode not in (COMPLETE_FAIL, COMPLETE_BURY)
+
         def complete(job: Stored) -> None:
             entries = []
             for one in request.follow_ups:
                 joins = job.batch if one.join_batch else None
                 if joins is not None and one.queue != job.queue:
                     raise invalid("follow_ups", "has a job with join_batch for another queue")
+                if not one.job.group and self._is_ordered(one.queue) and is_done:
+                    one.job.group = job.spec.group
                 entries.append(OutboxEntry(one.queue, one.job, joins))
             self._state.outbox += entries
             fields = {field.name: value for field, value in request.ListFields()}
@@ -135,7 +150,7 @@ class WorkflowFakeServer(SchedulingFakeServer):
         if batch.info.state != BATCH_ENDED and not batch.info.cancel_requested:
             batch.info.state, batch.info.cancel_requested = BATCH_CLOSED, True
             for job in self._state.of(request.queue):
-                if job.batch is batch or (job.failed_in is batch and job.state != BURIED):
+                if job.batch is batch:
                     self._state.delete(job)
             batch.end_if_due(self._state.outbox, self._state.now)
         return self._GetBatch(request)
