@@ -165,9 +165,11 @@ class ChildrenTest(unittest.TestCase):
         self.assertIn("1 suspended", self.cli("queue", "list").stdout)
         self.cli("purge", "flows", *suspended, codes=[2])
         for line in ("purge flows", "purge flows --state delayed", "queue delete flows",
-                     "jobs delete --queue flows --state delayed"):
+                     "jobs delete --queue flows --state suspended"):
             self.assertIn("(1 is suspended, and its children will be cancelled)? [y/N]",
                           type_line(self.node, line).stderr)
+        self.assertIn(", except suspended and pending ones? [y/N]",
+                      type_line(self.node, "jobs delete --queue flows --state delayed").stderr)
         task = self.ask("jobs", "retry", "--queue", "flows", *suspended)
         self.assertEqual(task["changed_jobs"], 1)
         self.assertEqual(self.suspend("flows", "c"), self.root)

@@ -35,7 +35,7 @@ class Crossings(child_promises.ChildContract):
             self.settle("Delete", self.reserve()[0].lease)
 
         for end in (lambda parent: self.call("DeleteJobs", job_ids=[parent]), kick_and_delete,
-                    lambda _: self.call("PurgeQueue", queue=self.queue,
+                    lambda _: self.call("PurgeQueue", queue=self.queue, accept="purge_removes_more",
                                         states=[v1.JOB_STATE_DELAYED]),
                     lambda _: self.call("DeleteQueue", name=self.queue)):
             parent = self.family()
@@ -85,7 +85,8 @@ class Crossings(child_promises.ChildContract):
     @promise(*OUTCOMES)
     def test_a_removed_child_cancels_its_own_children(self) -> None:
         parent = self.family()
-        self.call("PurgeQueue", queue=self.target, states=[v1.JOB_STATE_DELAYED])
+        self.call("PurgeQueue", queue=self.target, states=[v1.JOB_STATE_DELAYED],
+                  accept="purge_removes_more")
         self.resumed(parent, middle=CANCELLED)
         self.await_empty_target()
 

@@ -237,6 +237,25 @@ class Complete(OutboxContract):
             self.assertEqual(job.body, body)
             self.settle("Delete", job.lease)
 
+    @promise("WorkRequest.settlements", "Those of one job take effect in their order")
+    def test_neither_a_release_nor_the_end_of_the_stream_overtakes_a_complete(self) -> None:
+        self.enqueue(b"a", b"b")
+        subscribe = {"queues": [self.queue], "credits": 2, "lease": span(LONG_S),
+                     "on_disconnect": v1.ON_DISCONNECT_RELEASE}
+        with Stream(self.nodes.method("Work"), v1.WorkRequest(subscribe=subscribe)) as stream:
+            jobs = stream.until_parts("jobs", 2)
+            # The node must read the new target first.
+            first, second = ({"complete_job": {"lease": job.lease, "follow_ups": [
+                follow_up(self.target, job.body)]}} for job in jobs)
+            stream.send(v1.WorkRequest(settlements=[
+                first, {"release_jobs": {"leases": [jobs[0].lease]}}, second]))
+            stream.half_close()
+            self.assertIsNone(stream.end())
+            failed = [each.results[0].HasField("error") for each in stream.parts("results")]
+        self.assertEqual(failed, [False, True, False])
+        self.assertEqual([job.body for job in self.arrived(2)], [b"a", b"b"])
+        self.assertEqual(self.counts().total_deleted, 2)
+
     @promise("Settlement.complete_job", "Ended, with follow-up jobs.")
     def test_a_stream_gets_a_job_for_each_that_it_completes(self) -> None:
         self.enqueue(b"a", b"b", b"c", b"d")

@@ -56,6 +56,14 @@ class Messages(child_promises.ChildContract):
         self.assert_not_sent("NOT_FOUND", "JOB_NOT_FOUND", key=key, or_enqueue={})
         self.assert_invalid("or_enqueue", "SendMessage", job_id=job.id, name="a", or_enqueue={})
 
+    @promise("holdfast.proto", "Neither is a guard that stops all of a call outside a slot")
+    def test_a_guarded_message_can_be_accepted_under_its_request_id(self) -> None:
+        send: dict[str, Any] = {"key": {"queue": self.queue, "dedup_key": "k"}, "request_id": "r",
+                                "or_enqueue": {"delay": span(2 * LONG_S), "ttl": span(LONG_S)}}
+        self.assert_not_sent("FAILED_PRECONDITION", "WARNING_REJECTED", **send)
+        sent = self.send(accept="delay_beyond_ttl", **send)
+        self.assertEqual((sent.enqueued, sent.replayed), (True, False))
+
     @promise("TOO_MANY_MESSAGES", "The job has 1000 unread messages")
     def test_a_sender_must_wait_until_the_job_has_received_some(self) -> None:
         job = self.running()

@@ -91,8 +91,20 @@ class CrossingsTest(PendingCase):
         self.assertEqual(self.counts("q"), {"ready": 1, "delayed": 1})
         self.expect(job, "pending", since=True, until_s=HOUR_S)
 
+    def test_removal_of_the_delayed_jobs_leaves_a_pending_job_unless_it_is_named(self) -> None:
+        (job, pending), (named, _) = self.begin(), self.begin()
+        self.add("q", delay="3600s")
+        purge = self.cli("purge", "q", "--state", "delayed", "--yes", codes=[1])
+        self.assertIn("[purge_removes_more]", purge.stderr)
+        task = self.ask("jobs", "delete", *DELAYED, "--yes")
+        self.assertEqual((task["changed_jobs"], task["skipped_jobs"]), (1, 2))
+        self.assertEqual(self.ask("jobs", "delete", *DELAYED, "--id", named)["changed_jobs"], 1)
+        self.cli("pending", "release", pending)
+        self.assert_runs("q", job)
+
     def test_each_removal_leaves_no_job_key_or_count(self) -> None:
-        for words in ("jobs", "delete", *DELAYED), ("purge", "q"), ("queue", "delete", "q"):
+        accepted = "purge", "q", "--state", "delayed", "--accept", "purge_removes_more"
+        for words in accepted, ("purge", "q"), ("queue", "delete", "q"):
             with self.subTest(words):
                 _, pending = self.begin(*KEY, "--group", "g")
                 self.cli(*words, "--yes")
@@ -101,7 +113,7 @@ class CrossingsTest(PendingCase):
                 self.assert_runs("q", job)
                 self.cli("jobs", "cancel", job)
                 self.assertEqual(self.causes("q"), [])
-                self.cli("backup", "create", self.node.folder / words[0])
+                self.cli("backup", "create", self.node.folder / f"of-{len(words)}")
 
     def test_pause_and_ttl_apply_after_the_release(self) -> None:
         (job, pending), (_, short) = self.begin(), self.begin("--ttl", "1s")

@@ -200,7 +200,7 @@ class CrossingsTest(EventCase):
         self.assertEqual([len(self.reserve(max_jobs=2)) for _ in "ab"], [1, 0])
 
     def test_each_way_of_removal_adds_one_cleanup(self) -> None:
-        removals = (["jobs", "delete", "--queue", "flows", "--state", "delayed"],
+        removals = (["purge", "flows", "--state", "delayed", "--accept", "purge_removes_more"],
                     ["purge", "flows", "--yes"], ["queue", "delete", "flows", "--yes"])
         for removal in removals:
             self.listen(CLEANUP, TIMER)

@@ -110,6 +110,15 @@ class TasksTest(WorkflowCase):
                          (1, 0, ""))
         self.assertEqual(self.counts("top"), {"ready": 4})
 
+    def test_removal_takes_suspended_jobs_only_if_the_filter_asks(self) -> None:
+        purge = self.cli("purge", "top", "--state", "delayed", "--yes", codes=[1])
+        self.assertIn("[purge_removes_more]", purge.stderr)
+        changed, skipped, warning = self.run_task("DELETE", "top", state=DELAYED)
+        self.assertEqual((changed, skipped), (3, 1))
+        self.assertIn("select only suspended jobs", warning)
+        self.assertEqual(self.run_task("DELETE", "top", state=DELAYED, filter={"suspended": True}),
+                         (1, 0, ""))
+
     def test_move_skips_parents_and_children(self) -> None:
         for queue, state, moved in ("top", DELAYED, 3), ("leaves", READY, 0):
             changed, skipped, warning = self.run_task("MOVE", queue, state=state, target_queue="to")

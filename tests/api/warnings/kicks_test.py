@@ -35,7 +35,7 @@ class KicksTest(WarningCase):
             self.assertIn(f"Job {new} has the same key.", double["error"]["message"])
             self.assertNotIn("error", kicked)
         self.node.await_metric(f'holdfast_warnings_total{{code="{CODE}"}}', 1)
-        self.guarded(CODE, self.jobs_by_state, "KickJobs", job_ids=[self.old])
+        self.guarded(CODE, self.jobs_by_state, "KickJobs", job_ids=[self.old], request_id="b")
         self.assertEqual(self.jobs_by_state(), {"ready": 3})
 
     def test_kick_of_a_queue_skips_doubles_and_fails_if_only_they_are_left(self) -> None:
@@ -43,8 +43,8 @@ class KicksTest(WarningCase):
         response = self.node.call("Kick", queue="q", max_jobs=9)
         self.assertEqual((int(response["kicked_jobs"]), response["skipped_doubles"]), (1, 1))
         self.assertEqual([each["code"] for each in response["warnings"]], [CODE])
-        self.assertIn("1 job stays buried.",
-                      self.guarded(CODE, self.jobs_by_state, "Kick", queue="q", max_jobs=9))
+        self.assertIn("1 job stays buried.", self.guarded(CODE, self.jobs_by_state, "Kick",
+                                                          queue="q", max_jobs=9, request_id="a"))
 
     def retry_all(self, query: str) -> Any:
         spec = {"action": "TASK_ACTION_RETRY", "queue": "q", "state": "JOB_STATE_BURIED",
