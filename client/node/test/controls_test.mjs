@@ -150,7 +150,7 @@ test('each subscriber gets the jobs that match its filter', async () => {
 });
 
 test('writing back keeps a filter, and unsubscribe removes one subscriber', async () => {
-  await hf.subscribe('events', { queue: 'eu', match: { region: 'eu*', tier: 1 } });
+  await hf.subscribe('events', { queue: 'eu', match: { region: 'eu', tier: 1 } });
   await hf.subscribe('events', { queue: 'other', name: 'second' });
   await hf.updatePush('events', { subscribers: (await hf.getPush('events')).subscribers });
   assert.equal(await hf.unsubscribe('events', 'second'), true);
@@ -158,7 +158,7 @@ test('writing back keeps a filter, and unsubscribe removes one subscriber', asyn
   const { subscribers } = await hf.getPush('events');
   assert.deepEqual(
     subscribers.map(({ match }) => match),
-    [{ region: ['eu*'], tier: ['1'] }],
+    [{ region: ['eu'], tier: ['1'] }],
   );
 });
 

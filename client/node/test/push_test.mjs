@@ -49,9 +49,10 @@ test('an update changes only what it names', async () => {
   const changes = { mode: 'unicast', ackLater: false, ackTime: 7000, concurrency: 2 };
   const expectedVersion = first.version;
   const second = await hf.updatePush('a', { ...changes, timeout: 0, expectedVersion });
-  assert.deepEqual(second, { ...first, ...changes, timeout: 10_000, version: second.version });
+  assert.deepEqual(second, { ...first, ...changes, timeout: 30_000, version: second.version });
   await assert.rejects(hf.updatePush('a', { timeout: '1s', expectedVersion }), { code: 'ABORTED' });
-  assert.deepEqual((await hf.updatePush('a', { subscribers: [] })).subscribers, []);
+  await assert.rejects(hf.updatePush('a', { subscribers: [] }), /subscriber_removed/);
+  await hf.unsubscribe('a', url);
   await hf.enqueue('a', 'stays');
   await hf.deletePush('a');
   assert.deepEqual([await hf.getPush('a'), (await hf.getQueue('a')).pushes], [undefined, false]);

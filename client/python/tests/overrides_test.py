@@ -15,8 +15,8 @@ class OverridesTest(NodeTest):
         steps = [
             ({"max_reserved": 20}, 20, None),
             ({"max_rate": rate}, 20, rate),
-            ({"max_reserved": 0}, 0, rate),
-            ({"max_rate": 0}, 0, RateLimit(0)),
+            ({"max_reserved": "unlimited"}, 0, rate),
+            ({"max_rate": "unlimited"}, 0, RateLimit(0)),
             ({"max_reserved": "inherit"}, None, RateLimit(0)),
             ({"max_reserved": 1, "max_rate": "inherit"}, 1, None),
         ]

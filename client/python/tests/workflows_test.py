@@ -308,7 +308,8 @@ class WorkerTest(NodeTest):
             await asyncio.to_thread(worker.close)
             await running
             self.assertEqual((job.ended_batch.total, job.ended_batch.done), (9, 9))
-            self.assertEqual([one async for one in hf.list_batches(self.queue)], [job.ended_batch])
+            listed = dataclasses.replace(job.ended_batch, strict=True)
+            self.assertEqual([one async for one in hf.list_batches(self.queue)], [listed])
             self.assertRaisesRegex(RuntimeError, "too late", job.follow_up, "q", 0)
 
         asyncio.run(run())

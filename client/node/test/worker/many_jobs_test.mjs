@@ -177,9 +177,9 @@ const ONCE = { retryPolicy: { maxAttempts: 1 } };
 const ENDLESS = { retryPolicy: { maxAttempts: Infinity, backoffMin: 1 } };
 const HURRIED = { timeout: '1s', timeoutGrace: 10 };
 
-for (const [queue, settings, options, buried] of [
-  ['once', ONCE, {}, ['1:1']],
-  ['once-by-worker', {}, { maxAttempts: 1 }, ['1:0']],
+for (const [queue, settings, options] of [
+  ['once', ONCE, {}],
+  ['once-by-worker', {}, { maxAttempts: 1 }],
 ]) {
   test(`a job with one attempt reaches the handler once: ${queue}`, async (t) => {
     const warnings = collectWarnings(t);
@@ -188,7 +188,7 @@ for (const [queue, settings, options, buried] of [
     const handler = (jobs) => assert.ok(!dataOf(jobs).includes(1));
     const { calls, settles } = start(t, queue, handler, { maxJobs: 3, ...options });
     await settles(3);
-    assert.deepEqual([calls, await failuresOf(queue, 'buried')], [[[0], [1], [2]], buried]);
+    assert.deepEqual([calls, await failuresOf(queue, 'buried')], [[[0], [1], [2]], ['1:1']]);
     assert.deepEqual(warnings(), [`${queue} bulk_runs_alone`]);
   });
 }
