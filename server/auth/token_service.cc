@@ -185,6 +185,7 @@ std::optional<Failure> TokenService::GuardFirstToken(const rpc::Call* call) cons
 void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* request,
                                v1::CreateTokenResponse* response) {
   AsAdmin(call, [this, call, request, response] {
+    if (const auto failure = GuardFirstToken(call)) return call->Finish(failure->ToGrpc());
     v1::StoredToken stored;
     if (const Violation wrong =
             ReadNewToken(*request, *store_, CallerOf(call), stored.mutable_token()))
@@ -201,7 +202,6 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
       response->set_secret(NewSecret());
       stored.set_digest(DigestOf(response->secret()));
     }
-    if (const auto failure = GuardFirstToken(call)) return call->Finish(failure->ToGrpc());
     if (store_->entries().size() >= TokenStore::kTokensMax) {
       return MakeRoom(call,
                       [this, call, request, response] { CreateToken(call, request, response); });

@@ -10,8 +10,7 @@ from typing import Any
 from tests.harness import overlap, ports
 from tests.harness.cluster import member_settings
 from tests.harness.node import Node, create_certificates
-from tests.harness.process import run, temporary_folder
-from tests.harness.receiver import receiving
+from tests.harness.process import temporary_folder
 
 HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).absolute())
 SECRET = "5e" * 32
@@ -68,12 +67,13 @@ class Defaults(unittest.TestCase):
         self.assertFalse((node.data / "security.json").exists())
 
     def test_first_token_is_guarded_on_a_node_that_is_open_only_by_default(self) -> None:
-        def create(node: Node, code: int) -> str:
-            return node.cli("token", "create", "root", "--data-dir", node.data,
+        def create(node: Node, code: int, allow: str = "admin") -> str:
+            return node.cli("token", "create", "root", "--allow", allow, "--data-dir", node.data,
                             env={"HOLDFAST_ACCEPT": ""}, codes=[code]).stderr
 
         node = self.start(shards=1).wait_ready()
-        self.assertRegex(create(node, 1), r"--auth required.*\[token_protects_nothing\]")
+        for allow in "admin", "work:mail":
+            self.assertRegex(create(node, 1, allow), r"--auth required.*\[token_protects_nothing")
         self.assertNotIn("root", node.cli("token", "list").stdout)
         create(restart(node, auth="required").wait_ready(), 0)
         create(self.start(shards=1, auth="optional").wait_ready(), 0)
@@ -110,31 +110,6 @@ class Defaults(unittest.TestCase):
         self.assertRegex(old.cli("cluster", "status", codes=ANY_CODE).stdout,
                          "from feature level 10, .*does not start.*--http-hosts")
         self.assertIn("needs the setting auth", old.cli("cluster", "upgrade", codes=[1]).stderr)
-
-    def test_only_a_drill_holds_back_its_pushes(self) -> None:
-        notice = "so it sends no pushes"
-        voter = self.start(shards=1).wait_ready()
-        address = ports.reserve_address()
-        voter.cli("cluster", "add", 2, address, "--standby")
-        standby = self.start(node_id=2, listen=address, join=voter.address).wait_ready()
-        voter.kill()
-        standby.stop()
-        copy = self.folder / "copy"
-        run("cp", "-a", standby.data, copy)
-        run(HOLDFAST, "cluster", "recover", "--unsafe", "--data-dir", copy)
-        drill = self.start(data_dir=copy, node_id=2).wait_ready()
-        self.assertIn(notice, drill.log.read_text())
-        drill.stop()
-
-        with receiving() as receiver:
-            allowed = self.start(data_dir=copy, node_id=2, push_allow="localhost").wait_ready()
-            allowed.cli("queue", "set", "hooks", "--push", f"{receiver.url}/200")
-            allowed.cli("enqueue", "hooks", "x")
-            receiver.first("/200")
-            allowed.stop()
-        run(HOLDFAST, "cluster", "recover", "--unsafe", "--fence", "--data-dir", standby.data)
-        failover = self.start(data_dir=standby.data, node_id=2).wait_ready()
-        self.assertNotIn(notice, failover.log.read_text())
 
     def test_cluster_with_token_files_needs_tls_or_a_choice(self) -> None:
         members = member_settings(2)

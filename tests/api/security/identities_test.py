@@ -44,7 +44,7 @@ class Identities(InFolder):
 
     def test_anonymous_callers_are_counted_on_every_port(self) -> None:
         calls, streams = "holdfast_auth_anonymous_calls_total", "holdfast_auth_anonymous_streams"
-        node, *others = [SecuredNode(self, auth=None, **each) for each in member_settings(3)]
+        node, *others = [SecuredNode(self, auth="optional", **each) for each in member_settings(3)]
         token = node.with_admin().admin.token
         node.text("health")
         node.text("cluster status", token=token)
