@@ -150,9 +150,9 @@ class PlacedCallsTest(unittest.TestCase):
         self.assertEqual(worker.ask("reserve-with-timeout 0"), "TIMED_OUT")
         for node in self.node, *self.others:
             self.assertEqual(node.call("Reserve", queues=["topic"])["jobs"], [])
-        self.node.cli("push", "off", "topic", "--yes")
+        self.node.cli("push", "off", "topic")
         self.assertRegex(worker.ask("reserve"), "^RESERVED")
-        self.node.cli("queue", "delete", "topic", "--force")
+        self.node.cli("queue", "delete", "topic")
 
     def check_beanstalk(self):
         producer, worker = Beanstalk(self, self.node, "tube"), Beanstalk(self, self.node, "tube")

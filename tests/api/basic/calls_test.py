@@ -65,7 +65,7 @@ class Calls(unittest.TestCase):
         node.assert_gets_nothing(worker, [node.add() for _ in range(20)][-1])
         node.add(queue="mail")
         self.assertEqual(worker.take().queue, "mail")
-        node.text("push off q --yes")
+        node.text("push off q")
         self.assertEqual(worker.take().queue, "q")
 
     def test_a_dedup_key_outlasts_its_job_whatever_the_queues_window(self) -> None:

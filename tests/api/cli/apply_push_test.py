@@ -74,7 +74,7 @@ class ApplyPushTest(ApplyCase):
 
     def test_an_export_warns_of_a_path_that_looks_secret(self) -> None:
         for path, warns in ("v1/orders", False), ("hooks/s3cr3t", True):
-            self.apply(pushing({"url": f"https://localhost/{path}"}))
+            self.apply(pushing({"name": "hook", "url": f"https://localhost/{path}"}))
             notes = self.cli("export").stderr
             self.assertEqual("paths look secret, of q." in notes, warns)
             self.assertNotIn(path, notes)

@@ -30,7 +30,8 @@ class Node(http_node.Node):
                   update_mask="retryPolicy")
         subscribers = [{"url": url} if isinstance(url, str) else url for url in urls]
         settings = {"subscribers": subscribers, "timeout": "600s", **settings}
-        return self.push("UpdatePush?accept=subscriber_removed,secret_shared", queue=queue,
+        accepted = "subscriber_removed,secret_shared,work_queue_becomes_topic"
+        return self.push(f"UpdatePush?accept={accepted}", queue=queue,
                          settings=settings)["settings"]["secrets"][0]["secret"]
 
     def enqueue(self, queue, body=b"{}", **job):

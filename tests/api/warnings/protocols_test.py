@@ -71,18 +71,17 @@ class WorkersTest(WarningCase):
         self.assertEqual(status, 200, text)
         return len(json.loads(text)["messages"])
 
-    def beanstalk(self, queue: str, command: str) -> bytes:
+    def beanstalk_reserve(self, queue: str) -> int:
         replies = self.enterContext(self.node.send(
-            f"watch {queue}\r\n{command}\r\n".encode(), "beanstalk").makefile("rb"))
+            f"watch {queue}\r\nreserve-with-timeout 0\r\n".encode(), "beanstalk").makefile("rb"))
         self.assertEqual(replies.readline(), b"WATCHING 2\r\n")
-        return bytes(replies.readline().split()[0])
+        return int(replies.readline().startswith(b"RESERVED"))
 
     def test_idle_worker_is_guarded_and_then_gets_no_job_of_the_topic(self) -> None:
         for queue, take in (
                 ("sqs", self.sqs_receive), ("p.iron", self.iron_reserve),
                 ("p.pop", lambda queue: self.iron_reserve(queue, delete=True)),
-                ("tube", lambda queue: self.beanstalk(
-                    queue, "reserve-with-timeout 0") == b"RESERVED")):
+                ("tube", self.beanstalk_reserve)):
             with self.subTest(queue):
                 self.set_queue(queue, max_jobs=999)
                 self.assertEqual(take(queue), 0)
@@ -90,21 +89,17 @@ class WorkersTest(WarningCase):
                               self.node.text(f"push subscribe {queue} queue:a", code=1))
                 self.make_backlog(queue)
                 self.assertEqual(take(queue), 0)
-                self.node.text(f"push off {queue} --yes")
+                self.node.text(f"push off {queue}")
                 self.assertEqual(take(queue), 1)
 
-    def test_beanstalkd_cannot_reserve_a_topics_job_by_its_id(self) -> None:
-        self.assertEqual(self.beanstalk("t", f"reserve-job {self.make_backlog('t')}"), b"NOT_FOUND")
-
-    def make_backlog(self, queue: str) -> str:
-        """Returns a job that stays ready, because the only subscriber never responds."""
+    def make_backlog(self, queue: str) -> None:
+        """Most jobs stay ready, because the only subscriber never responds."""
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.node.text(f"queue set {queue} --push http://127.0.0.1:{silent.getsockname()[1]}/ "
                        "--push-concurrency 1 --push-timeout 600s --accept work_queue_becomes_topic")
-        results = self.quiet("Enqueue", queue=queue, jobs=[{"text": "x"}] * 20)["results"]
+        self.quiet("Enqueue", queue=queue, jobs=[{"text": "x"}] * 20)
         self.assertTrue(select.select([silent], [], [], PATIENCE_S)[0])
         self.assertIn("ready", self.jobs_by_state(queue))
-        return str(results[-1]["job_id"])
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ class PatientClient {
       : client_({.endpoint = absl::StrJoin(addresses, ","),
                  .timeout = absl::Seconds(5),
                  .credentials = {.token = secret},
-                 .accept = "token_protects_nothing"}),
+                 .accept = "token_protects_nothing,work_queue_becomes_topic"}),
         stop_(*stop) {}
 
   // Like Client::Call.
