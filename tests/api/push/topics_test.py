@@ -290,20 +290,18 @@ class Topics(unittest.TestCase):
         for poll in polls:
             self.assertEqual(len(json.loads(read_response(poll)[1])["jobs"]), 1)
 
-    def test_first_subscriber_needs_the_workers_of_every_node(self) -> None:
+    def test_first_subscriber_is_judged_by_all_nodes_or_by_the_counts(self) -> None:
         nodes = self.enterContext(Cluster(
             HOLDFAST, 3, shards=1, node_class=lambda _binary, **settings: Node(self, **settings)))
-        put(nodes[0], "old", queue="a")
         nodes[2].call("Reserve", queues=["mail"])
         subscribe = ("push", "subscribe", "mail", "queue:a")
         self.assertIn("[work_queue_becomes_topic]", nodes[0].cli(*subscribe, codes=[1]).stderr)
+        nodes[0].cli("enqueue", "mail", "x")
+        nodes[2].cli("reserve", "mail")
         nodes[2].stop()
-        nodes[0].cli("push", "subscribe", "old", "queue:b")
-        body = json.dumps({"queue": "mail", "subscriber": {"queue": "a"}})
-        status, text = nodes[0].request("POST", "/v1/Push/PutSubscriber", body, JSON)
-        self.assertEqual(status, 503, text)
-        self.assertRegex(text, "Node 3 .*accept work_queue_becomes_topic")
-        nodes[0].cli(*subscribe, "--accept=work_queue_becomes_topic")
+        self.assertIn("[work_queue_becomes_topic]", nodes[0].cli(*subscribe, codes=[1]).stderr)
+        # The loss of a node does not stop a new topic.
+        nodes[0].cli("push", "subscribe", "new", "queue:a")
 
     def test_hundred_first_subscribers_at_once_are_all_kept(self) -> None:
         nodes = self.enterContext(Cluster(

@@ -8,7 +8,6 @@ holdfast_package(
     deps = [
         "//base",
         "//base:pure",
-        "//base/warnings",
         "//proto/holdfast/push/v1:push",
         "//queue",
         "//rpc",

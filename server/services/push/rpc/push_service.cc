@@ -12,8 +12,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
-#include "base/warnings/warning_table.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "server/api/call_warnings.h"
 #include "server/api/failure.h"
@@ -82,15 +80,6 @@ std::set<std::string> SubscriberNamesIn(const pv1::PushSettings& settings) {
   std::set<std::string> names;
   for (const pv1::Subscriber& each : settings.subscribers()) names.insert(each.name());
   return names;
-}
-
-Failure WorkersUnknownFailure(const std::vector<NodeId>& silent) {
-  const std::string code(kWarnWorkQueueBecomesTopic.code);
-  return FailureOf(absl::UnavailableError(absl::StrCat(
-      "Node ", silent.front().value(),
-      " did not say whether the queue has workers, who would lose its jobs to a subscriber; "
-      "nothing was done. Try again, or accept ",
-      code, ".")));
 }
 
 bool MayManagePush(const rpc::Call* call, const std::string& queue) {
@@ -406,13 +395,7 @@ class PushService final : public rpc::Service {
       review->needs_workers = !change.workers.has_value() && DependsOnWorkers(before, *draft);
       if (review->needs_workers) return FailureOf(OutcomeCode::kQueueChanged);
       review->warnings = ReviewDraft(change, before, draft);
-      if (std::optional<Failure> rejection = review->warnings.Rejection()) return rejection;
-      if (change.workers.has_value() && !change.workers->silent_nodes.empty() &&
-          AddsFirstSubscriber(before, *draft) &&
-          review->warnings.Rejects(kWarnWorkQueueBecomesTopic)) {
-        return WorkersUnknownFailure(change.workers->silent_nodes);
-      }
-      return std::nullopt;
+      return review->warnings.Rejection();
     };
     EditQueue(
         change.engine, change.queue, ClientOf(change.call), edit,
@@ -450,7 +433,8 @@ class PushService final : public rpc::Service {
     for (const PushSubscriber& each : change.given) add(AddressWarnings(each, allowed_));
     if (const std::optional<WorkerFacts>& workers = change.workers; workers.has_value()) {
       draft->has_known_workers = workers->active + workers->gone > 0 || workers->was_polled;
-      draft->workers_known_for = workers->known_for;
+      // A silent node is like one that has just started: the queue's counts decide.
+      draft->workers_known_for = workers->silent_nodes.empty() ? workers->known_for : LogDuration();
     }
     add(GuardFormerWorkQueue(before, draft));
     return warnings;

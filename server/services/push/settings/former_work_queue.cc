@@ -14,6 +14,10 @@ bool HasAnySubscriber(const std::optional<PushSettings>& settings) {
   return settings.has_value() && !settings->subscribers.empty();
 }
 
+bool AddsFirstSubscriber(const std::optional<PushSettings>& before, const QueueDraft& draft) {
+  return !HasAnySubscriber(before) && HasAnySubscriber(draft.push);
+}
+
 // Does nothing if they do not fit.
 void SetDraftLabels(QueueLabels::Map map, QueueDraft* draft) {
   QueueLabels labels(std::move(map));
@@ -40,10 +44,6 @@ SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, 
   if (before.has_value() || draft->possible_work_span <= draft->workers_known_for) return {};
   return {{&kWarnWorkQueueBecomesTopic,
            "No worker is known, but the queue has reserved jobs, or some have left it."}};
-}
-
-bool AddsFirstSubscriber(const std::optional<PushSettings>& before, const QueueDraft& draft) {
-  return !HasAnySubscriber(before) && HasAnySubscriber(draft.push);
 }
 
 bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft) {

@@ -18,7 +18,6 @@ namespace holdfast {
 // has had jobs or workers begins to push, and removes it when a queue stops. Returns the guard if
 // the queue gets its first subscriber, and has lately had a worker.
 SettingWarnings GuardFormerWorkQueue(const std::optional<PushSettings>& before, QueueDraft* draft);
-bool AddsFirstSubscriber(const std::optional<PushSettings>& before, const QueueDraft& draft);
 // False if QueueDraft::has_known_workers would make no difference to GuardFormerWorkQueue.
 bool DependsOnWorkers(const std::optional<PushSettings>& before, const QueueDraft& draft);
 
