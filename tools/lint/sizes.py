@@ -7,7 +7,7 @@ from tools.lint import cpp
 FILE_LINES_MAX = 800
 # A released message cannot leave its file, because generated Python modules are named after files.
 # Job contains Step, which contains other messages of job.proto, so Step cannot leave either.
-_LONGER_FILES = {"proto/holdfast/v1/holdfast.proto": 960, "proto/holdfast/v1/job.proto": 1025}
+_LONGER_FILES = {"proto/holdfast/v1/holdfast.proto": 960, "proto/holdfast/v1/job.proto": 1035}
 # Client is one class, and most of it is signatures and docstrings.
 _LONGER_FILES["client/python/holdfast_queue/_client/_client.py"] = 2000
 FUNCTION_LINES_MAX = 70
