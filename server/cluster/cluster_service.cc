@@ -202,6 +202,9 @@ void ClusterService::Answer(const Inquiry& inquiry) const {
 
 void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* request,
                                v1::ClusterView* response) {
+  if (!parts_.why_not_grow.empty()) {
+    return call->Finish(FailureOf(absl::FailedPreconditionError(parts_.why_not_grow)).ToGrpc());
+  }
   Change(call,
          {.kind = MemberChange::Kind::kAdd,
           .node = NodeId(request->node_id()),

@@ -30,6 +30,7 @@ class ClusterService final : public rpc::Service {
     ClusterMonitor* monitor = nullptr;
     FeatureUpgrade* upgrade = nullptr;
     PlacementAgent* placement = nullptr;
+    std::string why_not_grow = {};  // empty: AddMember works
   };
   explicit ClusterService(const Parts& parts);
 

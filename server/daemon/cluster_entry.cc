@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
@@ -19,6 +20,7 @@
 #include "server/config/address.h"
 #include "server/daemon/removed_directory.h"
 #include "server/daemon/serve_notify.h"
+#include "server/services/backup/id_clock.h"
 #include "storage/posix_file_system.h"
 
 namespace holdfast {
@@ -155,8 +157,12 @@ absl::Status EnterCluster(const ServeConfig& config, const std::optional<Restore
     options.origin = "restored from " + restored->origin;
     options.level_max = restored->level;
     options.dates_id = restored->steps > 0;
-    // A version that would not advance its ids by that date must not be among the founders.
-    if (options.dates_id) options.origin += ", ids by the clock";
+    if (options.dates_id) {
+      const absl::Time backup = absl::FromUnixMicros(static_cast<int64_t>(restored->backup_micros));
+      RETURN_IF_ERROR(CheckIdClock({.now = absl::Now(), .source = backup}, restored->steps));
+      // A version that would not advance its ids by that date must not be among the founders.
+      options.origin += ", ids by the clock";
+    }
   } else if (config.founder() == nullptr || HasMetCluster(config)) {
     return JoinCluster(config, reasons, data);
   } else {

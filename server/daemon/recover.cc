@@ -12,11 +12,13 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "queue/model/feature_level.h"
+#include "server/cluster/data_dir/saved_clock.h"
 #include "server/cluster/recovery/prepared_recovery.h"
 #include "server/cluster/recovery/recovery_check.h"
 #include "server/cluster/recovery/recovery_survey.h"
@@ -35,6 +37,7 @@
 #include "server/net/tls/node_tls.h"
 #include "server/services/backup/backup_keys.h"
 #include "server/services/backup/backup_reader.h"
+#include "server/services/backup/id_clock.h"
 #include "server/services/backup/shard_inventory.h"
 #include "server/services/backup/shard_recovery.h"
 
@@ -63,6 +66,14 @@ bool IsAlone(const StoppedNode& node) {
          });
 }
 
+// The log's times can be far from the wall clock, so it compares with the one that the node saved.
+absl::Status CheckClockOfRecovery(const DataDir& data, uint32_t generation) {
+  const ClusterClock::Saved saved =
+      SavedClockOf(data.ReadClock().value_or("")).value_or(ClusterClock::Saved());
+  return CheckIdClock({.now = absl::Now(), .source = absl::FromUnixMicros(saved.wall_micros)},
+                      generation);
+}
+
 std::vector<ShardId> ShardsToRecover(const RecoverConfig& config, const StoppedNode& node) {
   if (config.shard.has_value()) return {ShardId(*config.shard)};
   std::vector<ShardId> shards;
@@ -75,7 +86,8 @@ std::string WhatNextForNode(const StoppedNode& node, const std::string& start) {
       "node ", node.identity().node.value(), " is the only member of the new cluster ",
       node.identity().cluster.cluster_id,
       ".\nAll leases have ended, and job ids and tokens have advanced.\n", start,
-      "Then add other nodes on empty data directories: holdfast cluster add --help\n"
+      "Unless it is a drill, add other nodes on empty data directories: holdfast cluster add "
+      "--help\n"
       "The new cluster refuses the data directories of the old cluster's other nodes.\n"
       "Take a new backup.\n");
 }
@@ -351,9 +363,9 @@ absl::Status RecoverCommand::RunForNode() {
   if (survey_.responding.empty()) evidence.living.clear();
   report_.Set("has_majority", !evidence.living.empty());
   RETURN_IF_ERROR(Judge(evidence));
-  if (const absl::Status able = CheckWholeRecovery(node_); !able.ok() && !is_alone) {
-    RETURN_IF_ERROR(Refuse(able));
-  }
+  absl::Status able = CheckWholeRecovery(node_);
+  able.Update(CheckClockOfRecovery(*node_.data, config_.generation));
+  if (!able.ok() && !is_alone) RETURN_IF_ERROR(Refuse(able));
   RETURN_IF_ERROR(WarnOfPreparedShards());
   if (is_dry_run()) return absl::OkStatus();
   if (config_.force) RETURN_IF_ERROR(CancelStartCheck(*node_.data));

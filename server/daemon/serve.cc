@@ -413,13 +413,18 @@ void ServeCluster(const ServeConfig& config, ServedMember* member) {
                             .self = member->data.dir->identity().node,
                             .blocking = member->engine->ReaderOf(ShardId(0)),
                             .prepare = std::bind_front(PrepareForLevel, &member->data)});
+  const std::string why_not_grow =
+      member->data.has_drill_mark
+          ? "a new member would push jobs, but " + DrillWarning(member->data)
+          : "";
   member->service = std::make_unique<ClusterService>(
       ClusterService::Parts{.admin = member->admin.get(),
                             .engine = member->engine.get(),
                             .reporter = member->reporter.get(),
                             .monitor = member->monitor.get(),
                             .upgrade = member->upgrade.get(),
-                            .placement = member->cluster->placement()});
+                            .placement = member->cluster->placement(),
+                            .why_not_grow = why_not_grow});
 }
 
 std::unique_ptr<BackupService> MakeBackupService(const ServeConfig& config, ServedMember* member) {

@@ -8,13 +8,17 @@ Each survivor lags: the lost nodes have issued ids and tokens that it has never 
 import json
 import os
 import random
+import shutil
 import sys
 import unittest
 from typing import Any
 
 from tests.backup.lab import Lab, Server
 from tests.harness import overlap
+from tests.harness.clock import SteppedClock
+from tests.harness.cluster import member_settings
 from tests.harness.ports import reserve_address
+from tests.harness.process import run
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -40,8 +44,11 @@ class Case(unittest.TestCase):
                 break
         return nodes
 
-    def issue(self, server: Server, steps: int) -> None:
-        """Gets an id and a token in each shard. The first job of each queue stays reserved."""
+    def issue(self, server: Server, steps: int | None = None) -> None:
+        """Gets an id and a token in each shard. The first job of each queue stays reserved.
+
+        `steps` is the number of recoveries of single shards, if no clock has chosen the ids.
+        """
         server.cli("queue", "list", "--timeout", PATIENCE_S)  # waits for the leaders
         if self.leases:
             server.call("Release", leases=self.leases)
@@ -49,7 +56,8 @@ class Case(unittest.TestCase):
         for shard, queue in self.queues.items():
             (new,) = server.enqueue(queue, {"priority": 2})
             self.assertGreater(new, self.last_ids[shard])
-            self.assertEqual(new // SHARDS // STEP, steps)
+            if steps is not None:
+                self.assertEqual(new // SHARDS // STEP, steps)
             self.last_ids[shard] = new
             (job,) = server.call("Reserve", queues=[queue], lease=HOUR).jobs
             self.assertGreater(job.lease.token, self.last_tokens.get(job.id, 0))
@@ -60,7 +68,7 @@ class Case(unittest.TestCase):
         queues = server.call("ListQueues").queues
         self.assertEqual({queue.counts.reserved for queue in queues}, {0})
 
-    def lose(self, survivor: Server, others: list[Server], steps: int) -> None:
+    def lose(self, survivor: Server, others: list[Server], steps: int | None = None) -> None:
         self.issue(survivor, steps)
         wait_until(lambda: list(survivor.contents(stale=True)) == list(survivor.contents()))
         survivor.stop()
@@ -117,14 +125,58 @@ class Whole(Case):
             bool(copy.get("votes"))
             for member in first.ask("cluster", "status", codes=range(11))["members"]
             for copy in member.get("status", {}).get("replicas", [])))
-        self.lose(first, joined, steps=1)
+        self.lose(first, joined)
         self.recover_with_crashes(first)
-        self.issue(self.alone(first), steps=2)
+        self.issue(self.alone(first))
         first.kill()
 
         self.recover_with_crashes(second, "--generation", 3)
-        self.issue(self.alone(second), steps=3)
-        self.issue(self.lab.restore("backup", "restored", "--generation", "4"), steps=4)
+        self.issue(self.alone(second))
+        self.issue(self.lab.restore("backup", "restored", "--generation", "4"))
+
+    def test_each_use_of_the_same_backup_or_disk_issues_higher_ids_and_tokens(self) -> None:
+        """Without --generation, the second use repeated those of the first."""
+        def use(node: Server) -> None:
+            self.issue(node)
+            node.kill()
+
+        first, *others = self.cluster()
+        self.lab.back_up(first, "backup")
+        self.lose(first, others)
+        use(self.lab.restore("backup", "once"))
+        for name in "disk", "same-disk":
+            shutil.copytree(first.data, self.lab.folder / name)
+            self.lab.run("cluster", "recover", "--unsafe", "--data-dir", name)
+            use(self.lab.start(name).wait_ready())
+
+        members = member_settings(2)
+        for each in members:
+            self.lab.run("backup", "restore", "backup", "--data-dir", f"founder{each['node_id']}",
+                         "--node-id", each["node_id"], "--initial-cluster", each["initial_cluster"])
+        founders = [self.lab.start(f"founder{each['node_id']}", **each) for each in members]
+        self.issue(founders[0].wait_ready())
+        wait_until(lambda: list(founders[1].contents(stale=True)) == list(founders[0].contents()))
+        for node in founders:
+            node.kill()
+
+        twice = self.lab.restore("backup", "twice")
+        self.lab.back_up(twice, "young")
+        use(twice)
+        for name in "ahead-of-the-clock", "ahead-again":
+            use(self.lab.restore("young", name))
+
+    def test_wrong_clock_stops_a_restore_and_a_recovery(self) -> None:
+        clock, folder = SteppedClock(self.lab.folder), self.lab.folder
+        survivor, lost = (self.lab.start(f"node{each['node_id']}", shards=1, env=clock.env, **each)
+                          for each in member_settings(2))
+        self.lab.back_up(survivor.wait_ready(), "backup")
+        lost.kill()
+        survivor.stop()
+        clock.set(-3600)
+        for words in (("backup", "restore", folder / "backup", "--data-dir", folder / "new"),
+                      ("cluster", "recover", "--unsafe", "--data-dir", survivor.data)):
+            self.assertIn("Set the clock", run(BINARY, *words, env=clock.env, codes=[1]).stderr)
+            run(BINARY, *words, "--generation", 2, env=clock.env)
 
     def test_restore_refuses_a_directory_with_data(self) -> None:
         node = self.lab.start("node", "--shards", "1").wait_ready()
@@ -173,7 +225,8 @@ class Whole(Case):
             survivor.cli(command, "large")
         self.assertGreater(survivor.enqueue("small", {})[0], last + STEP)
         (job,) = survivor.reserve("small", 1)
-        self.assertEqual((job.body, job.lease.token), (b"intact", STEP + 1))
+        self.assertEqual(job.body, b"intact")
+        self.assertGreater(job.lease.token, STEP)
 
 
 class Shards(Case):
@@ -196,7 +249,7 @@ class Shards(Case):
                                    first.ask("cluster", "placement")["shards"]))
             for node in others:
                 node.start()
-        self.issue(self.lab.restore("backup0", "restored", "--generation", "5"), steps=5)
+        self.issue(self.lab.restore("backup0", "restored"))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 
 namespace holdfast {
@@ -19,6 +20,10 @@ struct IdClock {
   absl::Time now = {};
   absl::Time source = {};  // of the backup, or of the disk's last command. Before 2025: unknown
 };
+
+// FAILED_PRECONDITION if `now` cannot be right: it is well before `source`, or the ids have no room
+// for it. With more than one step, the operator has chosen the ids, and any time passes.
+absl::Status CheckIdClock(const IdClock& clock, uint64_t steps);
 
 // How far a shard's id counter advances from `next_sequence`, besides its steps of kRestoreStep.
 uint64_t SkipByClock(const IdClock& clock, uint64_t next_sequence, uint32_t shards);

@@ -143,6 +143,10 @@ absl::StatusOr<Identity> DrawIdentity(const std::string& folder, const NodeResto
   return data->identity();
 }
 
+IdClock ClockOfRestore(const backup::v1::Header& header) {
+  return {.now = absl::Now(), .source = absl::FromUnixMicros(header.start_time_micros())};
+}
+
 absl::StatusOr<RestoredNode> RestoreState(const NodeRestoreOptions& options,
                                           const Identity& identity, const PlacementTable& table,
                                           BackupReader* reader, const BackupProgress& progress) {
@@ -152,10 +156,7 @@ absl::StatusOr<RestoredNode> RestoreState(const NodeRestoreOptions& options,
   alone.voters = {ReplicaOf(identity.node, identity.disk)};
   // Founders must agree on the time, so they read the clock at their first start.
   std::optional<IdClock> clock;
-  if (options.founders.empty()) {
-    clock = IdClock{.now = absl::Now(),
-                    .source = absl::FromUnixMicros(reader->header().start_time_micros())};
-  }
+  if (options.founders.empty()) clock = ClockOfRestore(reader->header());
   // A shard without a configuration cannot start, so a founder's must get theirs first.
   StateRestorer restorer(
       {.shards = identity.cluster.shards,
@@ -208,6 +209,7 @@ absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, Back
                                          const BackupProgress& progress) {
   const std::string& path = options.data_dir;
   const std::string mark = absl::StrCat(path, "/", kRestoringFolder);
+  RETURN_IF_ERROR(CheckIdClock(ClockOfRestore(reader->header()), options.generation));
   ASSIGN_OR_RETURN(const PlacementTable table, RestoredPlacement(options, reader->header()));
   ASSIGN_OR_RETURN(const std::unique_ptr<FileLock> lock, ClaimForRestore(path, mark));
   ASSIGN_OR_RETURN(const Identity identity, DrawIdentity(mark, options, reader->header(), table));
