@@ -240,11 +240,12 @@ class Trial:
 
 
 ROWS: dict[str, Callable[[Trial], str | None]] = {
+    # First, because a guard rejects it once the queue has had a worker.
+    "set up a push queue": Trial.push,
     "batches and schedules": Trial.batches_and_schedules,
     "read and list jobs": Trial.read_jobs,
     "read and list queues": Trial.read_queues,
     "pause, kick and purge": Trial.pause_kick_and_purge,
-    "set up a push queue": Trial.push,
     "move, send back, retry and delete by filter": Trial.change_by_filter,
     "reserve without a worker": Trial.reserve,
     "typed queue": Trial.typed_queue,
