@@ -22,6 +22,7 @@ from tests.backup.flips import run_flips
 from tests.backup.frames import join, split
 from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
+from tests.harness.cluster import member_settings
 from tests.harness.ports import reserve_address
 from tests.harness.process import Process, ProcessFailed, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -119,7 +120,7 @@ class Clusters(Case):
         # An old backup does not say whether its cluster was secured.
         advice = run(*restore, folder / "old", RECORDED).stdout
         self.assertNotIn("holdfast serve", advice)
-        for danger in ("its own cluster", "revoke them again", "lease tokens will repeat"):
+        for danger in "its own cluster", "revoke them again":
             self.assertIn(danger, advice)
 
     def test_no_id_or_token_appears_in_both_clusters(self) -> None:
@@ -141,7 +142,19 @@ class Files(Case):
         new = self.lab.restore(RECORDED, "new", "--generation", "2")
         jobs = new.reserve("mail", 10)
         self.assertEqual([job.body for job in jobs], READY_BODIES)
-        self.assertEqual([job.lease.token - 2**33 for job in jobs], [2, 1, 1, 1])
+        self.assertGreater(min(job.lease.token for job in jobs), 2**33)
+
+    def test_founders_agree_on_new_tokens_below_the_level_of_floors(self) -> None:
+        members = member_settings(2)
+        for each in members:
+            self.lab.run("backup", "restore", RECORDED, "--data-dir", f"new{each['node_id']}",
+                         "--node-id", each["node_id"], "--initial-cluster", each["initial_cluster"])
+        first, second = (self.lab.start(f"new{each['node_id']}", **each) for each in members)
+        jobs = first.wait_ready().reserve("mail", 10)
+        self.assertEqual([job.body for job in jobs], READY_BODIES)
+        self.assertGreater(min(job.lease.token for job in jobs), 2**40)
+        first.call("Release", leases=[job.lease for job in jobs])
+        wait_until(lambda: list(second.contents(stale=True)) == list(first.contents()))
 
     def test_stream_can_be_piped(self) -> None:
         stream, _ = self.lab.run("backup", "create", "-", "--endpoint", self.source().address)

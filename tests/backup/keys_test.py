@@ -67,6 +67,34 @@ class Keys(unittest.TestCase):
         self.assertEqual(self.restore("--round", 3)["restored"], 0)
         self.assertEqual(len(bodies(self.node)), 6)
 
+    def test_keys_of_jobs_on_disk_are_saved_restored_and_found(self) -> None:
+        scopes = v1.DEDUP_SCOPE_UNSPECIFIED, DONE, v1.DEDUP_SCOPE_WINDOW, v1.DEDUP_SCOPE_WAITING
+        jobs = [{"body": b"%d" % number, "dedup_key": f"key{number}",
+                 "dedup_scope": scopes[number % 4]} for number in range(3000)]
+        calls = [jobs[start:start + 1000] for start in range(0, len(jobs), 1000)]
+        node = self.node = self.lab.start("cold", "--shards=1", "--max-hot-jobs=1000").wait_ready()
+        for call in calls:
+            node.enqueue("q", *call)
+        node.restart().wait_ready()
+        self.lose_queue()
+        self.assertEqual(self.restore()["restored"], 3000)
+        node.restart().wait_ready()
+        restored = node.jobs("q")
+        self.assertEqual([(job.body, job.dedup_key) for job in restored],
+                         [(job["body"], job["dedup_key"]) for job in jobs])
+        self.assertEqual([job for call in calls for job in node.enqueue("q", *call)],
+                         [job.id for job in restored])
+
+        node.restart().wait_ready()
+        for job in jobs[-4:]:
+            cancel(node, str(job["dedup_key"]))
+        self.assertEqual(self.restore()["restored_before"], 3000)
+        self.assertEqual(bodies(node), [job["body"] for job in jobs[:-4]])
+        node.restart().wait_ready()
+        second = self.restore("--round", 2)
+        self.assertEqual((second["restored"], second["still_there"]), (4, 2996))
+        self.assertTrue(all(is_duplicate(node, **job) for job in jobs[-4:]))
+
     def test_key_that_is_taken_drops_and_replaces_nothing(self) -> None:
         self.node.enqueue("q", {"body": b"first", "dedup_key": "twice", "dedup_window": BRIEF})
         self.node.enqueue("q", {"body": b"second", "dedup_key": "twice"},

@@ -10,6 +10,8 @@ from typing import Any
 
 from tests.api.features.feature_node import FeatureNode
 from tests.api.http.http_node import HOLDFAST
+from tests.harness.cluster import member_settings
+from tests.harness.ports import reserve_address
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
@@ -17,7 +19,9 @@ OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 
 
 class Receiver(http.server.ThreadingHTTPServer):
-    """Answers 202 at /later and 200 elsewhere, and keeps each request's path and headers."""
+    """Answers as STATUSES says, or else 200, and keeps each request's path and headers."""
+
+    STATUSES = {"/later": 202, "/broken": 500}
 
     class Handler(http.server.BaseHTTPRequestHandler):
         server: "Receiver"
@@ -25,7 +29,7 @@ class Receiver(http.server.ThreadingHTTPServer):
         def do_POST(self) -> None:
             self.rfile.read(int(self.headers["Content-Length"]))
             self.server.requests.append((self.path, self.headers))
-            self.send_response(202 if self.path == "/later" else 200)
+            self.send_response(self.server.STATUSES.get(self.path, 200))
             self.send_header("Content-Length", "0")
             self.end_headers()
 
@@ -133,7 +137,7 @@ class PushBackups(unittest.TestCase):
             self.assertEqual(old, self.webhook_id)
             self.assertEqual(new.split("_")[1] == old.split("_")[1], node is self.source)
 
-    def test_a_restore_by_queue_brings_the_settings_but_no_statuses(self) -> None:
+    def test_a_restore_by_queue_brings_the_settings_and_skips_subscribers_that_had_the_job(self) -> None:
         command = ("backup", "restore", self.backup, "--queue", "q")
         node, _ = self.restore("old", OLD_BACKUP)
         self.assertIn("level 6", node.cli(*command, codes=[1]).stderr)
@@ -141,12 +145,15 @@ class PushBackups(unittest.TestCase):
 
         node.text("cluster upgrade")
         warnings = node.cli(*command).stderr
-        self.assertRegex(warnings, r"by surprise: q\. (.|\n)*lose their push statuses")
+        self.assertIn("by surprise: q.", warnings)
+        self.assertNotIn("lose their push statuses", warnings)
         queue = node.answer("queue get q")
         self.assertEqual((queue["paused"], queue["max_jobs"], self.settings(node)),
                          (True, 9, self.saved))
+        job = node.answer("jobs list q")[0]["id"]
         node.text("resume q")
-        wait_until(lambda: self.receiver.paths() == ["/later", "/now"])
+        wait_until(lambda: self.states(node, job) == ["done", "accepted"])
+        self.assertEqual(self.receiver.paths(), ["/later"])
         node.cli(*command)
         self.assertFalse(node.answer("queue get q")["paused"])
 
@@ -155,7 +162,65 @@ class PushBackups(unittest.TestCase):
         self.assertFalse(self.source.answer("push show q")["pushes"])
         self.source.text("queue delete q")
         self.source.cli(*command, "--resume-pushing")
-        wait_until(lambda: self.receiver.paths() == ["/later", "/later", "/now", "/now"])
+        wait_until(lambda: self.receiver.paths() == ["/later", "/later"])
+
+    def test_a_restored_dead_letter_returns_only_to_the_subscriber_that_lacks_it(self) -> None:
+        """One letter has arrived, and the other is in transit, because its target is full."""
+        node, url = self.source, self.receiver.url
+        node.text("queue set dead --max-jobs 1")
+        node.text(f"queue set hooks --push {url}/now --push {url}/broken --max-attempts 1 "
+                  "--dead-letter-queue dead")
+        for body in "arrived", "waits":
+            node.text(f"enqueue hooks {body}")
+        wait_until(lambda: "dead is full" in (why := node.text("why hooks")) and "is empty" in why)
+        node.text(f"backup create {self.folder}/letters")
+        new = self.start()
+        new.text("queue set dead --max-jobs 9")
+        new.text(f"backup restore {self.folder}/letters --queue hooks,dead --resume-pushing")
+        self.receiver.requests.clear()
+        new.text("queue set hooks --max-attempts 2 --backoff-min 1h --backoff-max 1h")
+        new.text("jobs move --queue dead --state ready --to hooks")
+        wait_until(lambda: new.answer("queue get hooks")["counts"]["delayed"] == 2)
+        self.assertEqual(self.receiver.paths(), ["/broken", "/broken"])
+
+    def test_a_drill_leaves_pushed_jobs_alone_and_nothing_else_is_one(self) -> None:
+        voter = self.start(**member_settings(1)[0])
+        address = reserve_address()
+        voter.text(f"cluster add 2 {address} --standby")
+        standby = self.start(node_id=2, listen=address, join=voter.address, shards=None)
+        voter.text(f"queue set hooks --push {self.receiver.url}/now")
+        voter.text("pause hooks")
+        job = voter.answer("enqueue hooks event")[0]["id"]
+        wait_until(lambda: '"ready": 1' in standby.cli(
+            "queue", "get", "hooks", "--stale", "--format", "json", codes=range(11)).stdout)
+        standby.stop()
+        voter.stop()
+        copy = self.folder / "copy"
+        run("cp", "-a", voter.data, copy)
+        voter.start().wait_ready()
+        run(HOLDFAST, "cluster", "recover", "--unsafe", "--data-dir", copy)
+        voter.stop()
+
+        drill = self.start(data_dir=copy, shards=None)
+        drill.text("resume hooks")
+        self.assertIn("runs as a drill", drill.text("why hooks"))
+        self.assertIn(f"delete {copy}/drill", drill.text("cluster status"))
+        self.assertIn("would push", drill.text(f"cluster add 3 {address}", code=1))
+        self.assertEqual([(each["id"], each["attempts"])
+                          for each in drill.answer("jobs list hooks")], [(job, 0)])
+        self.assertEqual(self.receiver.requests, [])
+        (copy / "drill").unlink()
+        drill.restart().wait_ready()
+        wait_until(lambda: self.receiver.paths() == ["/now"])
+        drill.stop()
+
+        recover = HOLDFAST, "cluster", "recover", "--unsafe", "--data-dir", standby.data
+        self.assertIn("recovered as a drill", run(*recover).stderr)
+        run(*recover, "--force")
+        live = self.start(data_dir=standby.data, node_id=2, shards=None)
+        self.assertNotIn("drill", live.text("cluster status").replace(str(self.folder), ""))
+        live.text("resume hooks")
+        wait_until(lambda: self.receiver.paths() == ["/now", "/now"])
 
     def test_a_restore_by_queue_brings_every_option_and_the_secrets_of_subscribers(self) -> None:
         def settings() -> Any:

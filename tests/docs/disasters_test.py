@@ -182,8 +182,7 @@ class Drill(PageTest):
             self.assert_mail(7499, "first")
             self.on(7499, "enqueue mail drill")
             self.on(7499, "resume hooks")
-            wait_until(lambda: receiver.pushes or "push-allow" in self.on(
-                7499, f"push status {event}", ANY_CODE))
+            self.assertIn("runs as a drill", self.on(7499, f"why {event}", ANY_CODE))
             self.assertEqual(receiver.pushes, [])
             self.nodes[10].stop()
 

@@ -149,19 +149,16 @@ class SendBack(TopicCase):
         self.assertEqual(status, 200, text)
         self.expect_once()
 
-    def test_whole_restore_keeps_the_receipt_and_that_of_one_queue_warns(self) -> None:
+    def test_whole_restore_keeps_the_receipt(self) -> None:
         self.subscribe(Node(self))
         self.make_letter()
         backup, data = self.node.folder / "backup", self.node.folder / "restored"
         self.node.cli("backup", "create", backup)
-        other = Node(self).wait_ready()
-        self.assertIn("get them again (jobs: 1)",
-                      other.cli("backup", "restore", backup, "--queue=dead").stderr)
         run(HOLDFAST, "backup", "restore", backup, "--data-dir", data, "--resume-pushing")
         self.node = Node(self, data_dir=data, shards=None).wait_ready()
         self.send_back_and_expect_once()
 
-    def test_restore_of_one_queue_warns_of_pushed_jobs_in_the_outbox(self) -> None:
+    def test_restore_of_one_queue_keeps_the_receipts_of_jobs_in_the_outbox(self) -> None:
         self.subscribe(Node(self))
         node = self.node
         self.make_letter()
@@ -179,11 +176,17 @@ class SendBack(TopicCase):
         node.enqueue("plain", ttl="0.001s")
         node.wait_empty("plain")
         node.cli("backup", "create", node.folder / "backup")
-        for queue, jobs in ("dead", 2), ("lot", 1):
-            other = Node(self).wait_ready()
+        self.mend()
+        for queue, jobs, new_jobs in ("dead", 4, 2), ("lot", 2, 1):
+            other = self.node = Node(self).wait_ready()
             other.cli("queue", "set", queue, "--max-jobs=9")
-            restore = other.cli("backup", "restore", node.folder / "backup", "--queue", queue)
-            self.assertIn(f"get them again (jobs: {jobs})", restore.stderr)
+            other.cli("backup", "restore", node.folder / "backup", "--queue", queue)
+            other.subscribe("orders", self.good.url(), self.bad.url())
+            good, bad = len(self.good.pushes), len(self.bad.pushes)
+            self.move(queue, "--state=ready", "--to=orders")
+            self.bad.wait_for(bad + jobs)
+            other.wait_empty("orders")
+            self.assertEqual(len(self.good.pushes), good + new_jobs)
 
     def test_another_leader_sends_the_letter_back(self) -> None:
         nodes = self.enterContext(Cluster(
