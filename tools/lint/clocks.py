@@ -37,6 +37,11 @@ _WALL_CLOCK = {
     "server/engine/node/system_clocks.cc": "the cluster's clock begins with the time of day",
     "server/net/http/http_message.cc": "a response has the header Date",
     "server/net/tls/node_tls.cc": "certificates expire at a time of day",
+    "server/cluster/peers/bootstrap.cc": "restored founders agree on a time for id_clock.h",
+    "server/daemon/cluster_entry.cc": "restored founders check the time for id_clock.h",
+    "server/daemon/recover.cc": "a recovery checks the time for id_clock.h",
+    "server/daemon/recover_whole.cc": "the time of day chooses the ids after a recovery",
+    "server/services/backup/restore_node.cc": "the time of day chooses the ids after a restore",
 }
 
 _PRODUCT = ("base/", "cli/", "client/", "queue/", "replication/", "rpc/", "server/", "storage/")
