@@ -88,7 +88,7 @@ export class FakeState {
     const queue = this.queue(job.queue);
     const chosen = [job.spec, spec].some((one) => one.dedupScope || one.dedupWindow);
     const window = fromDuration(queue.options.dedupWindow) || DEFAULT_DEDUP_MS;
-    if (chosen || window !== DEFAULT_DEDUP_MS || spec.onRepeat === OnRepeat.REPLACE) return false;
+    if (chosen || window < DEFAULT_DEDUP_MS || spec.onRepeat === OnRepeat.REPLACE) return false;
     const due = ({ state, until }: StoredJob): number =>
       state === JobState.DELAYED ? until : this.now;
     const waits = job.firstStartedAt === undefined && job.expiresAt === Infinity;

@@ -164,7 +164,7 @@ class FakeState:
         """Whether a job stops this one although its window has ended."""
         chosen = any(one.dedup_scope or one.HasField("dedup_window") for one in (job.spec, spec))
         window = from_proto(self.queue(job.queue).options.dedup_window) or DEFAULT_WINDOW_S
-        if chosen or window != DEFAULT_WINDOW_S or spec.on_repeat == ON_REPEAT_REPLACE:
+        if chosen or window < DEFAULT_WINDOW_S or spec.on_repeat == ON_REPEAT_REPLACE:
             return False
         waits = not job.token and job.ends_at == ENDLESS
         is_earlier = self.now + max(self._delay_of(spec), 0) < job.ready_at - 5
