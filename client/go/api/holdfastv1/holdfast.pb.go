@@ -40,8 +40,9 @@
 // The cluster remembers the answer for 5 minutes after it has executed the call, and gives it to
 // every repeat, with `replayed` set. An error that is repeated from memory has "replayed": "true"
 // in ErrorInfo.metadata. From feature level 10, the refusal of a whole enqueue is not remembered,
-// so a repeat can succeed. An id belongs to the method and to the queue or queues that the request
-// names.
+// so a repeat can succeed. Neither is a guard that stops all of a call outside a slot, nor a limit
+// that stops SendMessage, EditJob or PurgeQueue. An id belongs to the method and to the queue or
+// queues that the request names.
 //
 // Outside a slot or a series, an id that returns with other jobs fails with INVALID_ARGUMENT for
 // the field request_id. For an enqueue, that needs feature level 10, and compares the jobs' bodies,

@@ -40,8 +40,9 @@
 // The cluster remembers the answer for 5 minutes after it has executed the call, and gives it to
 // every repeat, with `replayed` set. An error that is repeated from memory has "replayed": "true"
 // in ErrorInfo.metadata. From feature level 10, the refusal of a whole enqueue is not remembered,
-// so a repeat can succeed. An id belongs to the method and to the queue or queues that the request
-// names.
+// so a repeat can succeed. Neither is a guard that stops all of a call outside a slot, nor a limit
+// that stops SendMessage, EditJob or PurgeQueue. An id belongs to the method and to the queue or
+// queues that the request names.
 //
 // Outside a slot or a series, an id that returns with other jobs fails with INVALID_ARGUMENT for
 // the field request_id. For an enqueue, that needs feature level 10, and compares the jobs' bodies,
@@ -291,7 +292,8 @@ type HoldfastClient interface {
 	// because it must look at each job to know its size. Further codes: NOT_FOUND with
 	// QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat also deletes jobs that
 	// were added in between. From feature level 10, reserved jobs end as their CancelMode says. If
-	// more than 10000 of them would wait, the call fails with JOB_RESERVED.
+	// more than 10000 of them would wait, the call fails with JOB_RESERVED. A purge of DELAYED
+	// without all other states meets the guard purge_removes_more if a job is pending or suspended.
 	// Options: permission=manage queue_field=queue
 	PurgeQueue(ctx context.Context, in *PurgeQueueRequest, opts ...grpc.CallOption) (*PurgeQueueResponse, error)
 	// Stops handing out jobs of a queue, for a while or until ResumeQueue. Existing leases stay
@@ -931,7 +933,8 @@ type HoldfastServer interface {
 	// because it must look at each job to know its size. Further codes: NOT_FOUND with
 	// QUEUE_NOT_FOUND. Idempotency: with a request_id. Without one, a repeat also deletes jobs that
 	// were added in between. From feature level 10, reserved jobs end as their CancelMode says. If
-	// more than 10000 of them would wait, the call fails with JOB_RESERVED.
+	// more than 10000 of them would wait, the call fails with JOB_RESERVED. A purge of DELAYED
+	// without all other states meets the guard purge_removes_more if a job is pending or suspended.
 	// Options: permission=manage queue_field=queue
 	PurgeQueue(context.Context, *PurgeQueueRequest) (*PurgeQueueResponse, error)
 	// Stops handing out jobs of a queue, for a while or until ResumeQueue. Existing leases stay

@@ -1046,7 +1046,7 @@ func (x *RestoredJob) GetWebhookIds() []*WebhookId {
 	return nil
 }
 
-// The parts of the header webhook-id that one queue sends for a job.
+// The parts of the header webhook-id that one queue sends for a job, and who has received it.
 type WebhookId struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The push queue's name. Required.
@@ -1054,7 +1054,10 @@ type WebhookId struct {
 	// The cluster that first pushed the job. 0..255 letters and digits.
 	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The job's id in that cluster.
-	JobId         uint64 `protobuf:"varint,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	JobId uint64 `protobuf:"varint,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The subscribers that have the job, and do not get it again. Each is a hash of 8 bytes, as a
+	// backup stores it. At most 100. Default: none.
+	Recipients    []byte `protobuf:"bytes,4,opt,name=recipients,proto3" json:"recipients,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1108,6 +1111,13 @@ func (x *WebhookId) GetJobId() uint64 {
 		return x.JobId
 	}
 	return 0
+}
+
+func (x *WebhookId) GetRecipients() []byte {
+	if x != nil {
+		return x.Recipients
+	}
+	return nil
 }
 
 // A job as the server reports it. Every field is set by the server.
@@ -3078,11 +3088,13 @@ type BatchSpec struct {
 	// How long the batch can be read after its end. Its name cannot be used again until then.
 	// 1 s..30 days. Unset or 0: unchanged, at first 1 day. A shard keeps at most 100000 of them.
 	Keep *durationpb.Duration `protobuf:"bytes,5,opt,name=keep,proto3" json:"keep,omitempty"`
-	// True: from now on, the batch succeeds exactly if all the work that was added is done. A kicked
-	// job is pending again, a duplicate adopts the earlier job, a replaced job leaves the total, and
-	// a cancel also deletes buried jobs. Requires feature level 7. Default: unchanged, at first
-	// false. From feature level 10, every new batch is strict, but unless this is set, a cancel
-	// spares its buried and adopted jobs.
+	// A strict batch succeeds only if all the work that was added is done. A kicked job is pending
+	// again, a duplicate adopts the earlier job, and a replaced job leaves the total.
+	//
+	// From feature level 10, every new batch is strict, and a cancel spares its buried and adopted
+	// jobs. If you set this field, a cancel also deletes buried jobs and adopted ones. Below level
+	// 10, set it to make the batch strict. You cannot turn it off again. Requires feature level 7.
+	// Default: unchanged, at first false.
 	Strict        bool `protobuf:"varint,6,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3172,14 +3184,16 @@ type Batch struct {
 	State BatchState `protobuf:"varint,3,opt,name=state,proto3,enum=holdfast.v1.BatchState" json:"state,omitempty"`
 	// True if CancelBatch was called before it ended.
 	CancelRequested bool `protobuf:"varint,4,opt,name=cancel_requested,json=cancelRequested,proto3" json:"cancel_requested,omitempty"`
-	// The jobs that were added. A deduplicated enqueue adds none, unless a strict batch adopts it.
+	// The jobs that were added. A deduplicated enqueue adds none, unless a strict batch adopts it or
+	// counts it as failed.
 	Total uint64 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`
 	// Those that are ready, delayed or reserved.
 	Pending uint64 `protobuf:"varint,6,opt,name=pending,proto3" json:"pending,omitempty"`
 	// Those that their worker deleted or completed.
 	Done uint64 `protobuf:"varint,7,opt,name=done,proto3" json:"done,omitempty"`
 	// Those that were buried, expired or became dead letters. A later kick does not change this,
-	// except in a strict batch that has not ended.
+	// except in a strict batch that has not ended. From feature level 10, a strict batch also counts
+	// a duplicate whose original has left the queue unfinished, if that job's key had no scope.
 	Failed uint64 `protobuf:"varint,8,opt,name=failed,proto3" json:"failed,omitempty"`
 	// Those that were cancelled, deleted by id, replaced, moved or purged.
 	Cancelled uint64 `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
@@ -3550,12 +3564,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\vRestoredJob\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x127\n" +
 	"\vwebhook_ids\x18\x02 \x03(\v2\x16.holdfast.v1.WebhookIdR\n" +
-	"webhookIds\"W\n" +
+	"webhookIds\"w\n" +
 	"\tWebhookId\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x15\n" +
-	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\"\x95\x13\n" +
+	"\x06job_id\x18\x03 \x01(\x04R\x05jobId\x12\x1e\n" +
+	"\n" +
+	"recipients\x18\x04 \x01(\fR\n" +
+	"recipients\"\x95\x13\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +

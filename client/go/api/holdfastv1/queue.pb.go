@@ -478,9 +478,9 @@ type Queue struct {
 	// group runs one job at a time. No group option applies to jobs without a group. 0..2^63-1.
 	// Default 0: no limit. Requires feature level 6. Option; mask path "group_max_reserved".
 	GroupMaxReserved uint64 `protobuf:"varint,21,opt,name=group_max_reserved,json=groupMaxReserved,proto3" json:"group_max_reserved,omitempty"`
-	// What a failed job does to its group. Default: NEXT, but WAIT in an update that turns group_runs
-	// on or resets this option while it is on. Requires feature level 6. Option; mask path
-	// "group_failure".
+	// Whether the other jobs of a group wait after one has failed. Default: NEXT. An update that
+	// turns group_runs on sets WAIT, unless it names a mode. While group_runs is on, a reset of this
+	// option also sets WAIT. Requires feature level 6. Option; mask path "group_failure".
 	GroupFailure GroupFailure `protobuf:"varint,22,opt,name=group_failure,json=groupFailure,proto3,enum=holdfast.v1.GroupFailure" json:"group_failure,omitempty"`
 	// Limits the hand-outs of each group, including retries. Default unset: no limit. Requires
 	// feature level 6. Option; mask path "group_max_rate" (always as a whole).

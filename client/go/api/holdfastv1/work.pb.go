@@ -153,6 +153,8 @@ type WorkRequest struct {
 	// first, and one more for each job that it settles.
 	AddCredits uint32 `protobuf:"varint,2,opt,name=add_credits,json=addCredits,proto3" json:"add_credits,omitempty"`
 	// The outcomes of jobs. 0..100. Jobs that were reserved elsewhere may be settled here, too.
+	// Those of one job take effect in their order, and before the end of the stream. Only a touch may
+	// overtake a Complete.
 	Settlements []*Settlement `protobuf:"bytes,3,rep,name=settlements,proto3" json:"settlements,omitempty"`
 	// True: push no more jobs on this stream, regardless of its credits. The stream stays open, so
 	// that the worker can finish and settle the jobs that it has. Cannot be undone. Default: false.

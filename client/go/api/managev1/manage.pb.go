@@ -215,7 +215,8 @@ const (
 	// when its last job has arrived. It skips jobs that have a parent or steps. Below feature level
 	// 6, see Task.warning.
 	TaskAction_TASK_ACTION_MOVE TaskAction = 2
-	// Deletes the job, unless a worker has it.
+	// Deletes the job, unless a worker has it. Unless job_ids names them, it skips pending jobs, and
+	// suspended ones if the filter lacks `suspended`.
 	TaskAction_TASK_ACTION_DELETE TaskAction = 3
 )
 

@@ -998,9 +998,15 @@ type NodeWaits struct {
 	// As in holdfast.push.v1.PushProgress, if the node leads the queue's shard. Otherwise 0.
 	UnmatchedJobs uint64 `protobuf:"varint,4,opt,name=unmatched_jobs,json=unmatchedJobs,proto3" json:"unmatched_jobs,omitempty"`
 	// At most 1000. Empty if the request names a queue, or the cluster is placed.
-	PushProblems  []*NodePushProblem `protobuf:"bytes,5,rep,name=push_problems,json=pushProblems,proto3" json:"push_problems,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	PushProblems []*NodePushProblem `protobuf:"bytes,5,rep,name=push_problems,json=pushProblems,proto3" json:"push_problems,omitempty"`
+	// The node runs as a drill, so it pushes no jobs. False if the request names no queue.
+	Drill bool `protobuf:"varint,6,opt,name=drill,proto3" json:"drill,omitempty"`
+	// True if a worker that is not listed has asked this node for the queue's jobs in the last hour.
+	WasPolled bool `protobuf:"varint,7,opt,name=was_polled,json=wasPolled,proto3" json:"was_polled,omitempty"`
+	// How far back the node's memory of workers reaches. A restart clears it.
+	WorkersKnownFor *durationpb.Duration `protobuf:"bytes,8,opt,name=workers_known_for,json=workersKnownFor,proto3" json:"workers_known_for,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *NodeWaits) Reset() {
@@ -1064,6 +1070,27 @@ func (x *NodeWaits) GetUnmatchedJobs() uint64 {
 func (x *NodeWaits) GetPushProblems() []*NodePushProblem {
 	if x != nil {
 		return x.PushProblems
+	}
+	return nil
+}
+
+func (x *NodeWaits) GetDrill() bool {
+	if x != nil {
+		return x.Drill
+	}
+	return false
+}
+
+func (x *NodeWaits) GetWasPolled() bool {
+	if x != nil {
+		return x.WasPolled
+	}
+	return false
+}
+
+func (x *NodeWaits) GetWorkersKnownFor() *durationpb.Duration {
+	if x != nil {
+		return x.WorkersKnownFor
 	}
 	return nil
 }
@@ -1520,13 +1547,17 @@ const file_holdfast_manage_v1_waits_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\"?\n" +
 	"\x10NodeWaitsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x15\n" +
-	"\x06job_id\x18\x02 \x01(\x04R\x05jobId\"\xc8\x02\n" +
+	"\x06job_id\x18\x02 \x01(\x04R\x05jobId\"\xc4\x03\n" +
 	"\tNodeWaits\x12B\n" +
 	"\tcompletes\x18\x01 \x03(\v2$.holdfast.manage.v1.NodeCompleteWaitR\tcompletes\x12H\n" +
 	"\vsubscribers\x18\x02 \x03(\v2&.holdfast.manage.v1.NodeSubscriberWaitR\vsubscribers\x12<\n" +
 	"\x05paces\x18\x03 \x03(\v2&.holdfast.manage.v1.NodeSubscriberPaceR\x05paces\x12%\n" +
 	"\x0eunmatched_jobs\x18\x04 \x01(\x04R\runmatchedJobs\x12H\n" +
-	"\rpush_problems\x18\x05 \x03(\v2#.holdfast.manage.v1.NodePushProblemR\fpushProblems\"\x82\x01\n" +
+	"\rpush_problems\x18\x05 \x03(\v2#.holdfast.manage.v1.NodePushProblemR\fpushProblems\x12\x14\n" +
+	"\x05drill\x18\x06 \x01(\bR\x05drill\x12\x1d\n" +
+	"\n" +
+	"was_polled\x18\a \x01(\bR\twasPolled\x12E\n" +
+	"\x11workers_known_for\x18\b \x01(\v2\x19.google.protobuf.DurationR\x0fworkersKnownFor\"\x82\x01\n" +
 	"\x0fNodePushProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x18\n" +
@@ -1607,15 +1638,16 @@ var file_holdfast_manage_v1_waits_proto_depIdxs = []int32{
 	16, // 9: holdfast.manage.v1.NodeWaits.subscribers:type_name -> holdfast.manage.v1.NodeSubscriberWait
 	14, // 10: holdfast.manage.v1.NodeWaits.paces:type_name -> holdfast.manage.v1.NodeSubscriberPace
 	13, // 11: holdfast.manage.v1.NodeWaits.push_problems:type_name -> holdfast.manage.v1.NodePushProblem
-	18, // 12: holdfast.manage.v1.NodePushProblem.age:type_name -> google.protobuf.Duration
-	18, // 13: holdfast.manage.v1.NodeCompleteWait.waited:type_name -> google.protobuf.Duration
-	18, // 14: holdfast.manage.v1.NodeSubscriberWait.down:type_name -> google.protobuf.Duration
-	18, // 15: holdfast.manage.v1.NodeSubscriberWait.hold_left:type_name -> google.protobuf.Duration
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	18, // 12: holdfast.manage.v1.NodeWaits.workers_known_for:type_name -> google.protobuf.Duration
+	18, // 13: holdfast.manage.v1.NodePushProblem.age:type_name -> google.protobuf.Duration
+	18, // 14: holdfast.manage.v1.NodeCompleteWait.waited:type_name -> google.protobuf.Duration
+	18, // 15: holdfast.manage.v1.NodeSubscriberWait.down:type_name -> google.protobuf.Duration
+	18, // 16: holdfast.manage.v1.NodeSubscriberWait.hold_left:type_name -> google.protobuf.Duration
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_manage_v1_waits_proto_init() }
