@@ -275,7 +275,7 @@ class VerdictTest(ListTest):
 
         cases = [
             (TWICE, {}, lambda job: 1 / 0, "buried 2"),
-            (None, {"max_attempts": 2, "backoff": 0}, lambda job: throw(Retry()), "buried 1"),
+            (None, {"max_attempts": 2, "backoff": 0}, lambda job: throw(Retry()), "buried 2"),
             (SLOW, {}, lambda job: throw(Bury()), "buried 1"),
             (SLOW, {}, lambda job: throw(Skip()), "done 1"),
             (ENDLESS, {}, lambda job: throw(Bury()), "buried"),
@@ -391,14 +391,14 @@ def invert(jobs: list[Job]) -> list[float]:
 
 class AttemptsTest(ListTest):
     def test_a_job_with_one_attempt_reaches_the_handler_once(self) -> None:
-        for options, state in (({}, "buried 1"), ({"max_attempts": 1}, "buried")):
+        for options in ({}, {"max_attempts": 1}):
             self.next_queue()
             if not options:
                 self.hf.update_queue(self.queue, retry_policy=ONCE)
             ids = self.add([1, 0, 2])
             with self.assertLogs("holdfast_queue") as logs:
                 self.serve(invert, **options)
-                self.expect_states(ids, "done", state, "done")
+                self.expect_states(ids, "done", "buried 1", "done")
                 wait_until(lambda: "[bulk_runs_alone]" in str(logs.output))
             self.assertCountEqual(self.calls, [[1], [0], [2]])
 
@@ -427,13 +427,13 @@ class AttemptsTest(ListTest):
         self.serve(handle)
         self.expect_states(ids, "done", "buried 1", "done")
 
-    def test_while_the_policy_cannot_be_read_jobs_run_alone_and_are_not_buried(self) -> None:
+    def test_while_the_policy_cannot_be_read_jobs_run_alone_under_the_workers_limit(self) -> None:
         self.hf.update_queue(self.queue, retry_policy=SLOW)
         ids = self.add([1, 0, 2])
         outage = HoldfastError("no node responds", reason="UNAVAILABLE")
         with mock.patch.object(Policies, "read", side_effect=outage):
             self.serve(invert, max_attempts=1)
-            self.expect_states(ids, "done", "delayed 1", "done")
+            self.expect_states(ids, "done", "buried 1", "done")
         self.assertCountEqual(self.calls, [[1], [0], [2]])
 
     def test_a_token_without_inspect_gets_a_warning_and_buries_only_the_bad_job(self) -> None:

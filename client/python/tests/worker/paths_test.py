@@ -216,9 +216,10 @@ class KeysTest(PathCase):
         self.assertEqual(self.send("b"), self.root)
         newer = self.hf.enqueue("root", 0, dedup_key="k", dedup_scope="done")
         self.assertEqual((self.send("c"), self.logged.codes), (newer, ["buried_key_taken"]))
-        self.kick()
-        self.assertEqual(self.logged.codes[1:], ["kick_doubles_job"])
-        self.hf.kick_jobs([self.root])
+        self.assertIn("[kick_doubles_job]", str(self.hf.kick_jobs([self.root])[0]))
+        self.assertEqual(self.hf.get_job(self.root).state, "buried")
+        self.assertTrue(self.hf.cancel_job(newer))
+        self.assertEqual(self.hf.kick_jobs([self.root]), [None])
         self.assertEqual(self.send("d"), self.root)
 
     def test_unread_messages_move_to_successors_in_a_full_queue(self) -> None:
