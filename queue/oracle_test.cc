@@ -49,6 +49,7 @@ constexpr const char* kRareRules[] = {
     "duplicate is adopted",
     "duplicate is in another batch",
     "duplicate of a cancelled job is buried",
+    "duplicate of an unfinished job fails its batch",
     "earlier job keeps its name",
     "edit",
     "ended parent goes on to its own",

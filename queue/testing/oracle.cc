@@ -337,7 +337,6 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
   is_order_open_ = std::holds_alternative<ExpireCommand>(command.body) ||
                    std::holds_alternative<ReserveCommand>(command.body);
   Outcome outcome = ApplyOnce(command);
-  is_order_open_ = false;
   AdoptPlaces(first_id);
   SendLetters();
   EndBatches();

@@ -149,6 +149,7 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, const Job* replaced, Qu
     MakeReadyOrDelayed(&job, spec.delay);
   }
   ++queue->total_enqueued;
+  queue->idle_since = LogTime();  // even if this command removes the job again
   if (!spec.dedup_key.empty()) TakeKey(spec, *queue, &job);
   return job;
 }

@@ -127,10 +127,21 @@ Job& Oracle::Depart(JobId id, std::string_view target, Travel travel, std::strin
   return travel_.entries.at(id);
 }
 
-// Room only shrinks here. So if the machine has passed over a letter, that one comes last and must
-// find no room.
+// Room only shrinks here. So if the machine has passed over a letter, that one comes last, and must
+// find no room or a letter that waits.
 void Oracle::SendLetters() {
   std::vector<JobId> letters = std::exchange(given_up_, {});
+  const auto must_wait = [this](JobId id) {
+    const Job* const job = Find(id);
+    if (job == nullptr) return false;
+    const bool is_unread = level_ >= FeatureLevel(8) && id != pushed_ &&
+                           QueueOf(*job)->push != nullptr && history_.notes.contains(id);
+    return is_unread || WaitsForItsGroup(*job);
+  };
+  // The machine may have buried such a letter first, and the others then wait behind it.
+  if (std::exchange(is_order_open_, false)) {
+    std::stable_partition(letters.begin(), letters.end(), must_wait);
+  }
   if (report_ != nullptr && report_->departure_of) {
     std::ranges::stable_sort(letters, {}, report_->departure_of);
   }
@@ -147,10 +158,7 @@ void Oracle::SendLetters() {
     const bool is_behind = std::ranges::any_of(jobs_, [job](const auto& entry) {
       return entry.second.queue == job->queue && entry.second.awaits_outbox;
     });
-    const bool is_unread = level_ >= FeatureLevel(8) && id != pushed_ &&
-                           QueueOf(*job)->push != nullptr && history_.notes.contains(id);
-    if (!is_behind && !is_unread && !WaitsForItsGroup(*job) &&
-        OutboxHasRoom(options.dead_letter_queue)) {
+    if (!is_behind && !must_wait(id) && OutboxHasRoom(options.dead_letter_queue)) {
       SendLetter(id, {});
     } else if (level_ >= FeatureLevel(7)) {
       Use(OutboxHasRoom(options.dead_letter_queue) ? "letter waits in line" : "letter waits");

@@ -79,6 +79,11 @@ reserve-job OLD
 reserve-job NEW
 delete-job OLD cancel
 complete NEW/1 , tale key=k unique=naming
+enqueue tale key=m unique=naming window=1h
+move tale ready NEW:tale-dead
+enqueue tale key=a unique=naming window=1h delay=1h
+batch tale b , key=m unique=naming , key=m unique=naming , key=a unique=naming
+cancel-batch tale b
 )"};
 
 // Few enough to collide. They differ in the bits that a KeyNote keeps.
