@@ -46,11 +46,11 @@ bool MustCheckNamedJob(const KeyEntry& entry, const MachineParts& machine) {
   return IsNamingEntry(entry) && machine.globals.level() >= kLevelOfLiveKeys;
 }
 
-// True if nothing about the job or its queue sets a time for the key.
+// True if the job sets no time for its key, and its queue does not ask for a short one.
 bool MayOutlastWindow(const JobSpec& spec, const QueueRecord& queue) {
   return spec.dedup_scope == DedupScope::kNaming && spec.on_repeat == OnRepeat::kKeep &&
          !spec.buried && spec.dedup_window == LogDuration() &&
-         queue.options.dedup_window == kDefaultDedupWindow;
+         queue.options.dedup_window >= kDefaultDedupWindow;
 }
 
 // True if the job of an entry whose window has ended will do the work of the new one.

@@ -15,11 +15,11 @@
 //     that of a cancelled job whose lease continues. Every other end keeps the window as it is.
 //   - If the job leaves its queue in any way other than done, its window gets `left_unfinished`.
 //     A strict batch counts a duplicate of that job as failed (batch_record.h).
-//   - After the default window, a ready or delayed job without a ttl that has never been handed
+//   - After its window, a ready or delayed job without a ttl that has never been handed
 //     out still stops a job with the same ContentOf that is due at most kSameDueSlack earlier. Both
 //     jobs need OnRepeat::kKeep, and neither may be a tick or an edit, begin buried or have its own
-//     window. The queue must have had the default window at both enqueues, and must not have
-//     forgotten the key. The content of a pending job is its payload_digest.
+//     window. The queue must have had at least the default window at both enqueues, and must not
+//     have forgotten the key. The content of a pending job is its payload_digest.
 //   - A job that is done passes the key to its follow-up in the same queue, unless that joins its
 //     batch, has DedupScope::kWindow, or has the same content and no delay.
 //

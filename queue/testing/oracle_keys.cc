@@ -15,11 +15,11 @@
 namespace holdfast {
 namespace {
 
-// True if neither the job nor its queue has chosen when the key ends.
+// True if the job has not chosen when its key ends, and its queue has not shortened the window.
 bool LeavesWindowOpen(const JobSpec& spec, const QueueRecord& queue) {
   return spec.dedup_scope == DedupScope::kNaming && spec.on_repeat == OnRepeat::kKeep &&
          !spec.buried && spec.dedup_window == LogDuration() &&
-         queue.options.dedup_window == LogDuration::Seconds(300);
+         queue.options.dedup_window >= LogDuration::Seconds(300);
 }
 
 }  // namespace
