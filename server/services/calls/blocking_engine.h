@@ -42,6 +42,7 @@ class BlockingEngine {
   // Waits before a retry. False after Cancel.
   bool Pause(absl::Duration duration) const;
   uint32_t shards() const { return engine_->Info().shards; }
+  FeatureLevel level() const { return engine_->Info().level; }
   LogDuration wall_shift() const { return engine_->Info().wall_shift.Now(); }
 
   // Makes calls give up soon, now and from now on.

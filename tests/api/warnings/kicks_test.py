@@ -46,9 +46,9 @@ class KicksTest(WarningCase):
         self.assertIn("1 job stays buried.", self.guarded(CODE, self.jobs_by_state, "Kick",
                                                           queue="q", max_jobs=9, request_id="a"))
 
-    def retry_all(self, query: str) -> Any:
+    def retry_all(self, query: str, **fields: Any) -> Any:
         spec = {"action": "TASK_ACTION_RETRY", "queue": "q", "state": "JOB_STATE_BURIED",
-                "kicks_doubles": True}  # ignored in requests
+                "kicks_doubles": True, **fields}  # kicks_doubles is ignored in requests
         task = self.post(f"Manage/StartTask?{query}", spec=spec)[1]["id"]
         self.node.wait_until(
             lambda: self.quiet("Manage/GetTask", id=task)["state"] == "TASK_STATE_DONE")
@@ -63,6 +63,25 @@ class KicksTest(WarningCase):
         self.assertEqual(self.jobs_by_state(), {"ready": 1, "reserved": 1, "buried": 1})
         self.retry_all(f"accept={CODE}")
         self.assertEqual(self.jobs_by_state(), {"ready": 2, "reserved": 1})
+
+    def test_move_to_the_origin_leaves_a_dead_letter_whose_key_is_taken(self) -> None:
+        self.quiet("PurgeQueue", queue="q")
+        self.set_queue(dead_letter_queue="dead", retry_policy={"max_attempts": 1})
+        for key in "k", "other":
+            self.add(key)
+            self.quiet("Release", leases=[self.node.reserve("q")[0]["lease"]],
+                       mode="RELEASE_MODE_FAIL")
+        self.node.wait_until(lambda: len(self.node.call("ListQueues")["queues"]) == 2 and len(
+            self.node.call("ListJobs", queue="dead", state="JOB_STATE_READY")["jobs"]) == 2)
+        self.add("k")
+        move = {"action": "TASK_ACTION_MOVE", "queue": "dead", "state": "JOB_STATE_READY",
+                "to_origin": True}
+        task = self.retry_all("", **move)
+        self.assertEqual((int(task["changed_jobs"]), int(task["skipped_jobs"])), (1, 1))
+        self.assertIn(f"--accept {CODE}", task["warning"])
+        self.assertEqual(self.jobs_by_state(), {"ready": 2})
+        self.retry_all(f"accept={CODE}", **move)
+        self.assertEqual(self.jobs_by_state(), {"ready": 3})
 
     def test_free_key_is_no_obstacle(self) -> None:
         self.add("third")

@@ -9,11 +9,13 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/types.h"
+#include "base/warnings/warning_table.h"
 #include "queue/model/command.h"
 #include "queue/model/outcome.h"
 #include "queue/model/pending.h"
@@ -24,6 +26,7 @@
 #include "server/api/outcome_table.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/engine.h"
+#include "server/engine/warning_log.h"
 #include "server/services/manage/tasks/held_groups.h"
 #include "server/services/outbox/arrivals.h"
 
@@ -63,6 +66,44 @@ Failure WhyJobHasNoTarget(const manage::v1::TaskSpec& spec, const JobView& view)
                   "it came from a queue that the task's creator may not enqueue to");
 }
 
+// The letters whose origin has a waiting or running job with their dedup key. A job that is
+// enqueued after this check is missed.
+absl::StatusOr<std::set<JobId>> FindDoubledLetters(BlockingEngine* engine,
+                                                   const manage::v1::TaskSpec& spec,
+                                                   std::span<const JobView> jobs) {
+  std::set<JobId> doubled;
+  if (!spec.to_origin() || spec.kicks_doubles() || engine->level() < kLevelOfLiveKeys) {
+    return doubled;
+  }
+  std::vector<JobId> letters;
+  std::vector<JobKeyQuery> queries;
+  for (const JobView& view : jobs) {
+    const std::string_view origin = TargetOfMove(spec, view);
+    const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+    if (origin.empty() || !payload.ok() || payload->dedup_key.empty()) continue;
+    letters.push_back(view.job.id);
+    queries.push_back({.queue = std::string(origin),
+                       .dedup_key = std::string(payload->dedup_key),
+                       .with_payload = false});
+  }
+  const std::vector<JobResult> results = engine->AskAll(queries);
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (!results[i].status.ok()) return results[i].status;
+    if (results[i].jobs.empty()) continue;
+    const Job& rival = results[i].jobs.front().job;
+    if (rival.state != JobState::kBuried && !rival.is_cancelled) doubled.insert(letters[i]);
+  }
+  if (!doubled.empty()) NoteWarning(kWarnKickDoublesJob, spec.queue());
+  return doubled;
+}
+
+Failure WhyDoubledLetterStays(const JobView& view) {
+  Failure why = JobStays(view, AnswerFor(OutcomeCode::kWarningRejected),
+                         "a job with its dedup key is waiting or running in its origin");
+  why.message += " To move them anyway, use --accept kick_doubles_job. [kick_doubles_job]";
+  return why;
+}
+
 bool IsTargetMissing(const Failure& obstacle) {
   return obstacle.answer == &AnswerFor(OutcomeCode::kQueueNotFound);
 }
@@ -88,6 +129,8 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
                             .existence = spec.strict() ? Existence::kRequire : Existence::kCreate}};
   const absl::StatusOr<std::set<JobId>> held = FindJobsOfHeldGroups(engine, spec, jobs);
   if (!held.ok()) return {.obstacle = FailureOf(held.status())};
+  const absl::StatusOr<std::set<JobId>> doubled = FindDoubledLetters(engine, spec, jobs);
+  if (!doubled.ok()) return {.obstacle = FailureOf(doubled.status())};
   std::map<std::string_view, std::optional<Failure>> checked;
   bool has_groups = false;
   std::map<JobId, uint64_t> places;
@@ -101,7 +144,7 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
       break;
     }
     if (!target.empty() && !obstacle.has_value() && !held->contains(view.job.id) &&
-        !IsInWorkflow(view.job) && !IsPending(view.job)) {
+        !doubled->contains(view.job.id) && !IsInWorkflow(view.job) && !IsPending(view.job)) {
       plan.move.state = view.job.state;
       plan.move.moves.push_back(MoveOfJob(view, target));
       has_groups |= HasGroup(view.job);
@@ -115,6 +158,8 @@ PagePlan PlanPage(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
       plan.left_behind = WhyWorkflowJobStays(view);
     } else if (target.empty()) {
       plan.left_behind = WhyJobHasNoTarget(spec, view);
+    } else if (doubled->contains(view.job.id)) {
+      plan.left_behind = WhyDoubledLetterStays(view);
     } else if (obstacle.has_value()) {
       plan.left_behind =
           JobStays(view, *obstacle->answer,

@@ -80,9 +80,12 @@ std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::
   *task->mutable_spec() = spec;
   task->mutable_spec()->set_origin_scope(
       spec.to_origin() ? caller.permissions().ScopeOf(auth::Permission::kEnqueue) : "");
-  task->mutable_spec()->set_kicks_doubles(spec.action() == manage::v1::TASK_ACTION_RETRY &&
-                                          membership_->Get()->level >= kLevelOfLiveKeys &&
-                                          warnings->Accepts(kWarnKickDoublesJob));
+  // A move task of SQS has no guards.
+  const bool takes_doubles = spec.action() == manage::v1::TASK_ACTION_RETRY
+                                 ? warnings->Accepts(kWarnKickDoublesJob)
+                                 : spec.to_origin() && !warnings->Guards(kWarnKickDoublesJob);
+  task->mutable_spec()->set_kicks_doubles(takes_doubles &&
+                                          membership_->Get()->level >= kLevelOfLiveKeys);
   task->set_state(manage::v1::TASK_STATE_RUNNING);
   task->set_creator(caller.name().empty() ? peer : caller.name());
   FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
