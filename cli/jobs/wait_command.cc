@@ -118,6 +118,17 @@ void ReportJobOutcome(CliContext* context, const v1::Job& job) {
   context->SetExit(ExitCodeOfOutcome(result.status()));
 }
 
+// For a job that is known to have been in the queue.
+void SayJobHasLeft(CliContext* context, uint64_t id, const std::string& queue) {
+  ExplainMissingItem(
+      context,
+      absl::StrCat("holdfast: job ", id, " has left its queue without a record. It is done, was ",
+                   "removed or moved, or has become a dead letter\nholdfast: to record how later ",
+                   "jobs end: ", context->Pastable("holdfast queue set "), ShellWord(queue),
+                   " --keep-finished 7d\n"));
+  context->SetExit(kExitNothing);
+}
+
 void RunJobsWait(CliContext* context, const JobsWaitArguments& arguments) {
   // The wait goes by id, because the job may finish and free its key during a failover.
   const std::optional<uint64_t> id = ResolveJobId(context, arguments.id, arguments.key);
@@ -146,8 +157,8 @@ void AwaitJobResult(CliContext* context, uint64_t id, const std::string& queue,
   }
   if (job.ok()) return ReportJobOutcome(context, *job);
   if (absl::IsNotFound(job.status())) {
-    if (!SayIfJobIsInTransit(context, id)) SayJobIsUnknown(context, id, queue);
-    return;
+    if (SayIfJobIsInTransit(context, id)) return;
+    return queue.empty() ? SayJobIsUnknown(context, id) : SayJobHasLeft(context, id, queue);
   }
   context->Fail(job.status());
   if (context->exit_code() != kExitUnreachable) return;
@@ -176,12 +187,12 @@ bool SayIfJobIsInTransit(CliContext* context, uint64_t id) {
   return true;
 }
 
-void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue) {
+void SayJobIsUnknown(CliContext* context, uint64_t id) {
   ExplainMissingItem(
-      context, absl::StrCat("holdfast: no job ", id,
-                            "\nholdfast: a finished job has a record only while history is on: ",
-                            context->Pastable("holdfast queue set "),
-                            queue.empty() ? "QUEUE" : ShellWord(queue), " --keep-finished 7d\n"));
+      context,
+      absl::StrCat("holdfast: no job ", id,
+                   "\nholdfast: a finished job has a record only while history is on: ",
+                   context->Pastable("holdfast queue set "), "QUEUE --keep-finished 7d\n"));
   context->SetExit(kExitNothing);
 }
 

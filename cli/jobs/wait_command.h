@@ -31,7 +31,7 @@ void AwaitJobResult(CliContext* context, uint64_t id, const std::string& queue,
 std::string TransitNoteOfJob(CliContext* context, uint64_t id);
 
 // Says that there is no such job and how to keep records, and sets the exit code.
-void SayJobIsUnknown(CliContext* context, uint64_t id, const std::string& queue = "");
+void SayJobIsUnknown(CliContext* context, uint64_t id);
 // If the job is in transit: says so, sets the same exit code, and returns true.
 bool SayIfJobIsInTransit(CliContext* context, uint64_t id);
 

@@ -26,6 +26,15 @@ class KeysTest(unittest.TestCase):
     def add(self, *flags: object) -> int:
         return int(self.ask("enqueue", "q", "x", "--dedup-key", KEY, *flags)[0]["id"])
 
+    def test_a_wait_for_the_duplicate_of_a_dead_letter_says_that_it_has_left(self) -> None:
+        self.cli("queue", "set", "q", "--max-attempts", "1", "--dead-letter-queue", "dead")
+        job = self.add()
+        self.cli("work", "q", "--max-jobs", "1", "--", "false")
+        self.node.wait_until(
+            lambda: "in transit" not in self.cli("jobs", "show", job, codes=[3]).stderr)
+        wait = ("enqueue", "q", "x", "--dedup-key", KEY, "--wait", "2s")
+        self.assertRegex(self.cli(*wait, codes=[3]).stderr, f"job {job} has left .* dead letter")
+
     def test_the_scope_window_differs_from_no_scope(self) -> None:
         self.cli("queue", "set", "q", "--dedup-window", "1ms")
         self.cli("enqueue", "q", "x", "--dedup-key", "unscoped")
@@ -124,7 +133,7 @@ class ScriptedNodeTest(unittest.TestCase):
 
         done = run(HOLDFAST, "--endpoint", self.serve(respond), "jobs", "wait", *NAMED, codes=[3])
         self.assertEqual(asked, ["key", 5, "key", 6, "key"])
-        self.assertIn("no job 6", done.stderr)
+        self.assertIn("job 6 has left its queue", done.stderr)
 
     def test_a_node_that_ignores_the_key_is_called_too_old(self) -> None:
         complaints = {"WaitForJob": "job_id: 0 is outside of 1..2^53-1.",
