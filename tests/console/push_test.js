@@ -76,6 +76,19 @@ async function pushGoesOnAndOff() {
   assert.equal((await server.call('Holdfast/GetQueue', { name: queue })).pushes, false);
 }
 
+/**
+ * Clicks a dialog's button, and goes ahead despite the guard that the change must meet.
+ * @param {string} label
+ * @param {string} code
+ */
+async function confirmDespite(label, code) {
+  const guard = page.getByRole('dialog', { name: 'Go ahead anyway?' });
+  await user.click(label, dialog);
+  await user.sees(`[${code}]`, guard);
+  await user.click('Go ahead', guard);
+  await dialog.first().waitFor({ state: 'detached' });
+}
+
 async function editKeepsWhatItDoesNotShow() {
   const queue = 'edited';
   const subscribers = [PRIVATE, { url: `http://${address}/old` }, { queue: 'gone' }];
@@ -96,7 +109,7 @@ async function editKeepsWhatItDoesNotShow() {
   const url = `http://${address}/new`;
   await user.click('Edit', user.row('/old'));
   await user.fill({ 'URL or queue': url });
-  await user.confirm('Save subscriber');
+  await confirmDespite('Save subscriber', 'subscriber_removed');
   await user.click('Remove', user.row('gone'));
   await user.confirm('Remove subscriber');
   const saved = await settingsOf(queue);
@@ -120,7 +133,8 @@ async function subscriberGetsAFilter() {
   await user.sees('"type=refund.*" is not a condition');
   await user.fill({ [FILTER]: ` type = paid, ${JSON.stringify(MARKUP)}\ntype^=refund.\n` });
   await server.call('Push/PutSubscriber', { queue, subscriber: { queue: 'meanwhile' } });
-  await user.confirm('Add subscriber');
+  // The markup has an equals sign, so it looks like a condition.
+  await confirmDespite('Add subscriber', 'filter_is_plain_text');
   await user.sees(`type=paid, ${JSON.stringify(MARKUP)}`, user.row('ledger'));
   const matches = async () =>
     Object.fromEntries(
@@ -137,7 +151,7 @@ async function subscriberGetsAFilter() {
   await user.open('queue', { queue });
   await user.click('Edit', user.row('ledger'));
   await user.fill({ [FILTER]: '' });
-  await user.confirm('Save subscriber');
+  await confirmDespite('Save subscriber', 'filter_removed');
   await user.click('Remove', user.row('meanwhile'));
   await server.shell(await user.copy('Copy command'));
   assert.deepEqual(await matches(), { archive: [], ledger: [] });
@@ -195,7 +209,7 @@ async function newerSettingsAreEdited() {
   await user.confirm('Close');
   await user.click('Edit', user.row('beta'));
   await user.fill({ Name: 'gamma' });
-  await user.confirm('Save subscriber');
+  await confirmDespite('Save subscriber', 'subscriber_removed');
   await user.click('Edit push');
   await user.fill({ 'Do not retry': '', 'IronMQ project': '', 'IronMQ name': '' });
   await user.confirm('Save settings');
