@@ -70,9 +70,10 @@ test('call reaches the fields that have no option', LIMIT, async (t) => {
   assert.ok(job.firstStartTime.seconds > 0n);
   await until(async () => (await hf.getQueue(queue)).counts.reserved === 0);
   for (const allowLate of [false, true]) {
-    const { results } = await hf.call('delete', { leases: [lease], allowLate });
+    const { results } = await hf.call('touch', { leases: [lease], allowLate });
     assert.equal(results[0].error === undefined, allowLate);
   }
+  await hf.call('delete', { leases: [lease] });
   assert.equal((await hf.getQueue(queue)).counts.totalDeleted, 1);
 
   // A series needs its own lifetime, and cannot travel on a stream.
