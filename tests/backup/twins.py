@@ -23,9 +23,10 @@ def work(server: Server, issued: Issued, held: list[Any], draw: random.Random) -
     """Settles most of the held leases, adds jobs, and leases everything that is ready."""
     draw.shuffle(held)
     third = len(held) // 3
-    for method in ("Delete", "Release") if third else ():
+    settlements: dict[str, Any] = {"Delete": {}, "Release": {"mode": "RELEASE_MODE_RETURN"}}
+    for method, fields in settlements.items() if third else ():
         leases = [held.pop() for _ in range(third)]
-        results = server.call(method, leases=leases).results
+        results = server.call(method, leases=leases, **fields).results
         require(not any(result.HasField("error") for result in results), f"{method}: {results}")
         if method == "Delete":
             issued.deleted.update(lease.job_id for lease in leases)
