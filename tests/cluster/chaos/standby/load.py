@@ -123,7 +123,8 @@ class Load:
         if not jobs:
             return
         if queues is self._cycle:
-            stub.Release(v1.ReleaseRequest(leases=leases), timeout=_CALL_TIMEOUT_S)
+            stub.Release(v1.ReleaseRequest(leases=leases, mode=v1.RELEASE_MODE_RETURN),
+                         timeout=_CALL_TIMEOUT_S)
         elif queues is self._first:
             calls = [stub.Complete.future(v1.CompleteRequest(lease=job.lease, follow_ups=[
                 {"queue": self._next[queue], "job": {"body": job.body}}]), timeout=_CALL_TIMEOUT_S)
