@@ -79,7 +79,7 @@ class PeriodicSyncTest(unittest.TestCase):
             self.manage({"a": YEARLY}, command="holdfast_worker")
             wait_until(self.stored)
 
-    def test_a_cron_with_both_day_fields_gets_a_warning(self) -> None:
+    def test_a_cron_with_both_day_fields_needs_a_silenced_check(self) -> None:
         for cron, warns in (("0 9 1-7 * mon", True), ("TZ=UTC 0 0 9 13 * 5", True),
                             ("0 9 */2 1 mon", False), ("0 0 9 1 1 ?", False), ("@daily", False)):
             one = backend(SCHEDULES={"a": {**YEARLY, "cron": cron}})
@@ -90,10 +90,13 @@ class PeriodicSyncTest(unittest.TestCase):
         with self.assertLogs("holdfast_queue", "WARNING") as logs:
             self.manage({}, command="holdfast_worker")
         self.assertRegex(logs.output[0], "shop.tasks.echo .*either.*W001")
+        self.assertIn("[cron_either_day]", logs.output[1])
+        self.assertEqual(self.stored(), set())
         with (override_settings(SILENCED_SYSTEM_CHECKS=["holdfast.W001"]),
               mock.patch("holdfast_queue.django._schedule_sync.log") as log):
-            self.manage({})
+            self.manage({}, PROJECT="silenced")  # Only other options give a new client.
         log.warning.assert_not_called()
+        self.assertEqual(self.stored(), {"default django.shop.tasks.echo"})
 
     def test_mistakes(self) -> None:
         for change, text in (({"task": "shop.tasks.say"}, "not a task"), ({"crom": 1}, "crom"),
