@@ -28,6 +28,8 @@ struct Verdict {
   std::vector<v1::FollowUp> follow_ups = {};                // see Then
   std::optional<v1::WorkResult> result = std::nullopt;      // kDelete: see WithResult
   bool is_skip = false;                                     // kDelete: see Skipped
+  // kDelete: no cancel has cut the work short, so it counts even after a lost lease.
+  bool ran_to_end = false;
 
   // The work is complete. A handler that was cancelled may have given up, so its job fails instead
   // after a timeout, and runs again after a lost lease.

@@ -155,7 +155,7 @@ bool Worker::Finish(const WorkItem& item, Verdict verdict) {
   // After a lost lease, the handler may have given up halfway, or skipped the job to leave it to
   // another worker. The server would accept a late delete. After a timeout, Done fails anyway.
   const bool may_be_half_done = item.cancelled_.load() && verdict.kind == Verdict::Kind::kDelete &&
-                                (verdict.is_skip || !item.timed_out());
+                                !verdict.ran_to_end && (verdict.is_skip || !item.timed_out());
   if (item.cancel_requested() || may_be_half_done) {
     verdict = Verdict::Snooze();
   } else if (item.timed_out()) {

@@ -195,6 +195,7 @@ Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBa
   if (follow_ups.ok()) {
     // The command ran to its end, so a lease that has expired since must not undo that.
     Verdict verdict = Verdict::Skipped();
+    verdict.ran_to_end = true;
     verdict.follow_ups = *std::move(follow_ups);
     // The job fails after all if the server refuses them.
     if (!verdict.follow_ups.empty() && backoffs->Lacks(job.queue(), context))
