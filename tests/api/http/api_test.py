@@ -37,7 +37,8 @@ class ApiTest(unittest.TestCase):
         for path, operations in OPENAPI["paths"].items():
             with self.subTest(path=path):
                 status, text = self.node.request("POST", path, b"{}", JSON)
-                self.assertIn(status, (200, 400), text)
+                # This node is open only by default, so a guard rejects its first token.
+                self.assertIn(status, (409,) if path.endswith("/CreateToken") else (200, 400), text)
                 validate(path, status, json.loads(text))
                 self.assertEqual(self.node.request("GET", path)[0],
                                  status if "get" in operations else 405)
