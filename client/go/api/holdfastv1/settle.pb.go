@@ -161,8 +161,8 @@ type DeleteRequest struct {
 	// none, or on a Work stream that of Subscribe.worker.
 	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
 	// True: also accepts a lease that has ended, if its job is ready or delayed and has not been
-	// handed out again. Only in the unary call: Work refuses it. Default: false. Requires feature
-	// level 6.
+	// handed out again. From feature level 10, a lease that has merely expired counts without this.
+	// Only in the unary call: Work refuses it. Default: false. Requires feature level 6.
 	AllowLate bool `protobuf:"varint,6,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,7,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`

@@ -1721,8 +1721,9 @@ type TaskSpec struct {
 	// behind. Jobs on their way to a queue that is deleted come back. Default: false. Requires
 	// feature level 6.
 	Strict bool `protobuf:"varint,12,opt,name=strict,proto3" json:"strict,omitempty"`
-	// True: a retry also takes buried jobs whose dedup key a waiting or running job has. The server
-	// sets it if StartTask accepts the guard kick_doubles_job, and ignores it in requests.
+	// True: a retry or a move to the origin also takes jobs whose dedup key a waiting or running job
+	// has. The server sets it if StartTask accepts the guard kick_doubles_job, and ignores it in
+	// requests.
 	KicksDoubles  bool `protobuf:"varint,13,opt,name=kicks_doubles,json=kicksDoubles,proto3" json:"kicks_doubles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
