@@ -196,7 +196,8 @@ class WholeTrial {
   // The job's refusal, unless that is for lack of room.
   std::optional<ItemOutcome> Try(size_t place) {
     static const QueueRecord* const kNewQueue = new QueueRecord();
-    if (!IsValid(place)) return ItemOutcome{.code = OutcomeCode::kInvalidArgument, .due = {}};
+    if (!IsValid(place))
+      return ItemOutcome{.code = OutcomeCode::kInvalidArgument, .job = {}, .due = {}};
     const JobSpec& spec = judged_[place];
     KeyOwner owner;
     std::optional<JobLoad> replaced;

@@ -89,7 +89,7 @@ inline std::optional<ItemOutcome> RefuseJob(const QueueRecord& queue, const JobS
     return GuardedItem(WarningCause::kDuplicateOfCancelledJob, owner.id);
   } else if (terms.joins == Joins::kBatch && owner.node != nullptr &&
              IsInOtherRunningBatch(owner.node->job, terms.batch, tables)) {
-    return ItemOutcome{.code = OutcomeCode::kInOtherBatch, .due = {}};
+    return ItemOutcome{.code = OutcomeCode::kInOtherBatch, .job = {}, .due = {}};
   }
   return std::nullopt;
 }

@@ -398,7 +398,7 @@ GroupRoom RoomOfGroup(const QueueState& queue, std::string_view group, const Job
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
                        const EnqueueTerms& terms) {
-  if (!IsValidSpec(spec)) return {.code = OutcomeCode::kInvalidArgument, .due = {}};
+  if (!IsValidSpec(spec)) return {.code = OutcomeCode::kInvalidArgument, .job = {}, .due = {}};
   return EnqueueWithOwner(queue, spec, OwnerOf(queue, spec, terms.batch, machine), machine, terms);
 }
 
