@@ -137,7 +137,7 @@ class PushBackups(unittest.TestCase):
             self.assertEqual(old, self.webhook_id)
             self.assertEqual(new.split("_")[1] == old.split("_")[1], node is self.source)
 
-    def test_a_restore_by_queue_brings_the_settings_and_skips_subscribers_that_had_the_job(self) -> None:
+    def test_a_restore_by_queue_brings_the_settings_and_skips_earlier_recipients(self) -> None:
         command = ("backup", "restore", self.backup, "--queue", "q")
         node, _ = self.restore("old", OLD_BACKUP)
         self.assertIn("level 6", node.cli(*command, codes=[1]).stderr)
