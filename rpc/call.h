@@ -66,6 +66,8 @@ class Call {
  public:
   const Method& method() const { return *method_; }
   Connection& connection() const { return *connection_; }
+  // For a handler that watches the connection after the call.
+  const std::shared_ptr<Connection>& shared_connection() const { return connection_; }
   Executor* loop() const { return loop_; }
   // The client's deadline, by the loop's MonotonicMicros. INT64_MAX: it has none.
   int64_t deadline_micros() const { return deadline_micros_; }

@@ -698,6 +698,22 @@ struct SettlePendingCommand {
 struct AbandonCommand {
   LeaseRefs leases;
   LogDuration grace = {};  // not negative
+  // Not none(): the leases of other holders are kLeaseInvalid, and each lease lasts exactly `grace`,
+  // even if it was shorter. This and the next need kLevelOfTakeovers.
+  Holder holder = {};
+  bool has_arrived = false;  // the worker has these jobs, so their first loss can bury them
+};
+
+// Each lease moves to `holder` with its token, and ends `run` after its hand-out. This undoes an
+// abandonment, and resumes a lease that IsLapsedLease, unless that time has passed. A holder that
+// loses a lease hears EndedLease::Why::kHolderClosed. The items are as those of a late touch. All
+// are kLeaseInvalid if `holder` is closed. REQUIRES: holder.has_slots(), else kInvalidArgument.
+struct AdoptCommand {
+  LeaseRefs leases;
+  Holder holder = {};
+  LogDuration run = {};     // positive
+  bool or_lease = false;    // a lease that was granted for longer than `run` keeps that length
+  bool only_own = false;  // the valid leases of other holders are kLeaseInvalid
 };
 
 // Changes nothing, but carries a notice from the node that settles a lease to the node of its
@@ -713,7 +729,8 @@ inline constexpr size_t kReportedLeasesMax = 50'000;
 
 // The holder's worker has received only these leases. They move to Holder::Kept, and stay as they
 // are. The holder closes, and its other jobs return as undelivered when they are collected. A
-// repeat changes nothing. REQUIRES: holder.is_reportable(), else kInvalidArgument.
+// repeat changes nothing. REQUIRES: holder.is_reportable(), else kInvalidArgument. From
+// kLevelOfTakeovers on, it may also have slots, and its abandoned leases then count as its own.
 struct ReportCommand {
   std::string_view queue = {};  // any queue of the shard; only for routing
   Holder holder = {};
@@ -733,7 +750,7 @@ using CommandBody =
                  AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand,
                  ConfigureQueueCommand, SettlePushCommand, DiscardCommand, UpdateGroupCommand,
                  CancelChildrenCommand, SendCommand, SettlePendingCommand, AbandonCommand,
-                 NotifyHolderCommand, ReportCommand>;
+                 NotifyHolderCommand, ReportCommand, AdoptCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

@@ -201,6 +201,8 @@ inline constexpr FeatureLevel kLevelOfRestoreKeys(10);
 inline constexpr FeatureLevel kLevelOfClosedTopics(10);
 // A command can have a switch (server/engine/codec/command_switch.h).
 inline constexpr FeatureLevel kLevelOfSwitches(10);
+// A basic worker's new call takes over the jobs of its old one (AdoptCommand).
+inline constexpr FeatureLevel kLevelOfTakeovers(10);
 
 }  // namespace holdfast
 

@@ -49,6 +49,10 @@ struct BasicSubscription {
   std::vector<std::string> queues = {};
   uint32_t slots = 1;
   absl::Duration run_max = {};  // 0: the default
+  Holder previous = {};         // of the call that this one takes over from
+  LeaseRefs leases = {};        // distinct
+  std::vector<std::string> leased_queues = {};  // those of `leases`, distinct
+  bool is_stopping = false;
 };
 Violation ToSubscription(const basic::v1::ReserveRequest& request, BasicSubscription* out);
 

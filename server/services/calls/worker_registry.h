@@ -65,6 +65,11 @@ struct WorkerRow {
 struct WorkerReport {
   uint32_t abandoned_handlers = 0;
   bool stuck = false;
+  // The node has found these two, for a basic worker.
+  bool is_silent = false;    // it has not responded to a ping, and gets no jobs until it does
+  bool has_no_call = false;  // its call has ended, but it still has jobs
+
+  bool operator==(const WorkerReport&) const = default;
 };
 
 class WorkerPresence;
