@@ -381,6 +381,12 @@ enum class Mutant : uint16_t {
   kReportTakesBackReceived,  // a job that its worker has goes to another worker
   kReportLeavesHolderOpen,   // the lost jobs wait for their leases, and more can follow
   kReportCountsAttempt,      // a job that never arrived keeps its attempt
+  kReportDropsAbandoned,     // a lease that its worker names is returned if it was abandoned
+  // Adopted leases.
+  kAdoptionRestartsRunTime,   // an adopted job gets its whole max_run_time again
+  kAdoptionKeepsAbandonment,  // an adopted lease still counts as abandoned
+  kAdoptionRevivesOldToken,   // a lease is adopted although its job has been handed out again
+  kAbandonIgnoresHolder,      // a call that ends abandons a lease that another call has adopted
   // --- the keys and messages of workflows
   kBuriedWorkflowLosesKey,  // the next message starts a second workflow
   kKickLeavesKeyParked,     // a kicked workflow does not take its free key back
