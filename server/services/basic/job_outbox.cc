@@ -15,6 +15,7 @@ void JobOutbox::Add(ExecuteResult&& reserved, MonotonicTime now) {
   CHECK(empty());
   std::vector<Grant>& grants = reserved.outcome.grants;
   CHECK_EQ(grants.size(), reserved.payloads.size());
+  added_at_ = now;
   stale_at_ = MonotonicTime::InfiniteFuture();
   for (size_t i = 0; i < grants.size(); ++i) {
     const Job& job = grants[i].job;
@@ -32,14 +33,16 @@ void JobOutbox::Withdraw(const LeaseRef& lease) {
   });
 }
 
-absl::StatusOr<std::string> JobOutbox::TakeResponse() {
+absl::StatusOr<std::string> JobOutbox::TakeResponse(size_t jobs, std::string_view call) {
   constexpr size_t kFramingBytes = 5;  // the tag and the length of a job
   StackArena arena;
   auto* const response = arena.New<basic::v1::ReserveResponse>();
+  response->set_call(call.data(), call.size());
   size_t count = 0;
-  for (size_t bytes = 0; count < waiting_.size(); ++count) {
+  for (size_t bytes = call.size() + kFramingBytes; count < std::min(jobs, waiting_.size());
+       ++count) {
     basic::v1::Job* const job = response->add_jobs();
-    RETURN_IF_ERROR(FillBasicJob(waiting_[count].grant, waiting_[count].payload, job));
+    RETURN_IF_ERROR(FillBasicJob(waiting_[count].grant, waiting_[count].payload, wall_shift_, job));
     bytes += job->ByteSizeLong() + kFramingBytes;
     if (count > 0 && bytes > kResponseBytesMax) {
       response->mutable_jobs()->RemoveLast();
@@ -55,11 +58,22 @@ absl::StatusOr<std::string> JobOutbox::TakeResponse() {
   }
   waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(count));
   writing_ = HandOut(returns_, grants);
-  return response->SerializeAsString();
+  std::string encoded = response->SerializeAsString();
+  writing_bytes_ = encoded.size();
+  return encoded;
 }
 
-void JobOutbox::Written(bool ok) {
-  if (ok) return writing_.MarkDelivered();
+void JobOutbox::Written(MonotonicTime now) {
+  for (const LeaseRef& lease : writing_.leases()) slots_->Sent(lease, now);
+  writing_.MarkDelivered();
+}
+
+void JobOutbox::CutOff() {
+  if (writing_bytes_ <= kClientBytesDefault) return Unwritten();
+  writing_.MarkDelivered();
+}
+
+void JobOutbox::Unwritten() {
   for (const LeaseRef& lease : writing_.leases()) slots_->Free(lease);
   writing_.GiveBack();
 }

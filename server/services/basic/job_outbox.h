@@ -1,6 +1,7 @@
 // The jobs that are leased for a basic worker, but have not been written to it yet.
 //
-// Invariant: each job is either written and marked as delivered, or given back without a trace.
+// Invariant: each job either keeps its slot and is marked as delivered, or is given back without a
+// trace.
 // Bounds: the jobs of one reserve. Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BASIC_JOB_OUTBOX_H_
@@ -8,6 +9,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,22 +25,33 @@ class JobOutbox {
   // Of a response with several jobs.
   static constexpr size_t kResponseBytesMax = 1 << 20;
 
+  // By default, gRPC cancels a call that sends it more.
+  static constexpr size_t kClientBytesDefault = 4 << 20;
+
   // `engine` and `slots` outlive it.
-  JobOutbox(Engine* engine, WorkerSlots* slots) : returns_(engine), slots_(slots) {}
+  JobOutbox(Engine* engine, WallShift wall_shift, WorkerSlots* slots)
+      : returns_(engine), wall_shift_(wall_shift), slots_(slots) {}
 
   // True if no job waits for a write.
   bool empty() const { return waiting_.empty(); }
-  // REQUIRES: it is empty, and each grant has a free slot.
+  // REQUIRES: it is empty.
   void Add(ExecuteResult&& reserved, MonotonicTime now);
   // Forgets a waiting job whose lease has ended.
   void Withdraw(const LeaseRef& lease);
 
-  // The next ReserveResponse, which may have no jobs. They take their slots now. On an error, none
-  // does. REQUIRES: the last response has had its Written.
-  absl::StatusOr<std::string> TakeResponse();
-  // False: the worker will never see that response, so its jobs go back.
-  void Written(bool ok);
+  // The next ReserveResponse, with at most `jobs` jobs. They take their slots now. On an error,
+  // none does. REQUIRES: so many slots are free, and one of the next three has followed the last
+  // call.
+  absl::StatusOr<std::string> TakeResponse(size_t jobs, std::string_view call);
+  void Written(MonotonicTime now);
+  // The node has ended the call before the worker had that response. Its jobs go back.
+  void Unwritten();
+  // The worker has ended it. A job that may have been too large for the worker keeps its slot, and
+  // is abandoned. If it went back, it would be first again, and block the jobs behind it.
+  void CutOff();
 
+  // REQUIRES: it is not empty.
+  MonotonicTime added_at() const { return added_at_; }
   // When the first waiting job has used up half of its lease.
   MonotonicTime stale_at() const { return empty() ? MonotonicTime::InfiniteFuture() : stale_at_; }
   void GiveBackWaiting();
@@ -51,10 +64,13 @@ class JobOutbox {
   };
 
   ReturnPath returns_;
+  const WallShift wall_shift_;
   WorkerSlots* const slots_;
   std::vector<Waiting> waiting_;
   MonotonicTime stale_at_;
+  MonotonicTime added_at_;
   HandOut writing_;
+  size_t writing_bytes_ = 0;
 };
 
 }  // namespace holdfast

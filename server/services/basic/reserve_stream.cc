@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "base/executor.h"
 #include "proto/holdfast/basic/v1/basic.pb.h"
@@ -11,24 +12,28 @@
 #include "server/auth/caller.h"
 #include "server/services/basic/basic_messages.h"
 #include "server/services/calls/unary.h"
+#include "server/services/jobs/stream_key.h"
 
 namespace holdfast {
 namespace {
 
 // Proxies end idle streams, often after a minute.
 constexpr absl::Duration kBasicHeartbeat = absl::Seconds(15);
-// For a worker that has left to finish its jobs.
-constexpr LogDuration kBasicGrace = LogDuration::Seconds(30);
-// The client's own timer would look like a cancel.
+// The client's own timer would look like a cancel. gRPC's C core rounds its timeout up to three
+// digits, so the margin also grows by a fiftieth of it.
 constexpr absl::Duration kBasicDeadlineMargin = absl::Seconds(2);
 constexpr absl::Duration kBasicReserveWait = absl::Hours(1);
 constexpr absl::Duration kBasicReservePause = absl::Milliseconds(10);
-constexpr absl::Duration kBasicRetryPause = absl::Milliseconds(250);
-// A timer is always set for at most this long, and one that is this late shows a frozen node.
-constexpr absl::Duration kBasicWakeEvery = absl::Seconds(4);
-// After the end: how long the worker waits for its status, and how long commands are repeated.
+// After this silence, a worker must respond to a ping before its next job. Proxies limit pings.
+constexpr int64_t kBasicSilenceMicros = 10'000'000;
+// How long a job waits for that response, or for the settlement that frees its slot.
+constexpr absl::Duration kBasicHoldTime = absl::Seconds(1);
+// After the end: how long the worker waits for its status, and how long a node repeats commands
+// when it is stopping or the worker has left.
 constexpr absl::Duration kBasicStatusWait = absl::Seconds(1);
 constexpr absl::Duration kBasicRetryTime = absl::Minutes(1);
+// A connection that closes this soon after its call was only made for it, as by a proxy.
+constexpr int64_t kBasicSingleUseMicros = 1'500'000;
 
 grpc::Status BasicStatusOf(const absl::Status& status) { return FailureOf(status).ToGrpc(); }
 
@@ -37,41 +42,45 @@ grpc::Status BasicDrainStatus() {
       "The node is about to stop. Call Reserve again. The worker keeps the jobs that it has."));
 }
 
+grpc::Status BasicDeadlineStatus() {
+  return BasicStatusOf(absl::DeadlineExceededError(
+      "The call has almost reached its deadline. Call Reserve again, and give it none. The worker "
+      "keeps the jobs that it has."));
+}
+
+grpc::Status CheckBasicLevel(const CallEnvironment& environment, const BasicSubscription& call) {
+  const bool needs_takeover = call.is_stopping && !call.leases.empty();
+  const FeatureLevel needed = needs_takeover ? kLevelOfTakeovers : kLevelOfSlots;
+  if (environment.Has(needed)) return grpc::Status::OK;
+  return BasicStatusOf(absl::UnimplementedError(absl::StrCat(
+      needs_takeover ? "A stopping call" : "A worker of the basic API", " needs feature level ",
+      needed.value(), ", but the cluster has ", environment.level->load(), ". Once all nodes run ",
+      needs_takeover ? "0.6.0" : "0.5.0", " or later, run: holdfast cluster upgrade")));
+}
+
 MonotonicTime EndBeforeDeadline(const rpc::Call& call) {
   if (call.deadline_micros() == INT64_MAX) return MonotonicTime::InfiniteFuture();
   const absl::Duration left =
       absl::Microseconds(call.deadline_micros() - call.loop()->MonotonicMicros());
-  return MonotonicTime::Now() + std::max(left - kBasicDeadlineMargin, left / 2);
+  return MonotonicTime::Now() + std::max(left - kBasicDeadlineMargin - left / 50, left / 2);
+}
+
+// By Holder::n.
+absl::flat_hash_map<uint64_t, ReserveStream*>& StreamsOfThisLoop() {
+  thread_local absl::flat_hash_map<uint64_t, ReserveStream*> streams;
+  return streams;
 }
 
 }  // namespace
 
-template <class Change>
-void ReserveStream::Post(Change change) {
-  call_->loop()->PostInBatch(
-      [this, alive = std::weak_ptr(alive_), change = std::move(change)]() mutable {
-        if (alive.expired()) return;
-        change();
-        Advance();
-      });
-}
-
-template <class Result, class Then>
-auto ReserveStream::Await(Then then) {
-  ++awaited_;
-  return [this, then = std::move(then)](Result result) mutable {
-    Post([this, then = std::move(then), result = std::move(result)]() mutable {
-      --awaited_;
-      then(std::move(result));
-    });
-  };
-}
-
 ReserveStream::ReserveStream(const CallEnvironment* environment, rpc::Call* call)
     : environment_(environment),
       call_(call),
-      callers_engine_(auth::EngineOf(call, environment->engine).get()),
-      outbox_(environment->engine, &slots_) {}
+      connection_(call->shared_connection()),
+      callers_engine_(auth::EngineOf(call, environment->engine)),
+      tasks_(call->loop(), this),
+      keeper_(environment, &tasks_, &slots_),
+      outbox_(environment->engine, environment->wall_shift, &slots_) {}
 
 void ReserveStream::Start(const CallEnvironment* environment, rpc::Call* call) {
   auto* const stream = new ReserveStream(environment, call);
@@ -79,6 +88,15 @@ void ReserveStream::Start(const CallEnvironment* environment, rpc::Call* call) {
   if (environment->calls->Enter(stream)) return call->StartRead();
   stream->End(Phase::kExtending, BasicDrainStatus());
   stream->Advance();
+}
+
+void ReserveStream::ExpectSettlement(const Holder& holder, const LeaseRef& lease) {
+  const auto found = StreamsOfThisLoop().find(holder.n);
+  if (found == StreamsOfThisLoop().end()) return;
+  ReserveStream* const stream = found->second;
+  stream->slots_.ExpectSettlement(lease);
+  // The settlements of one read then share a reserve, which follows them.
+  if (!stream->reserving_.has_value()) stream->tasks_.Post([] {});
 }
 
 void ReserveStream::OnRead(const rpc::Received* received) {
@@ -100,91 +118,117 @@ grpc::Status ReserveStream::Open(const rpc::Received& received) {
   if (const Violation violation = ToSubscription(request, &subscription)) {
     return FailureOf(*violation).ToGrpc();
   }
-  if (environment_->level != nullptr && *environment_->level < kLevelOfSlots.value()) {
-    return BasicStatusOf(absl::UnimplementedError(
-        absl::StrCat("A worker of the basic API needs feature level ", kLevelOfSlots.value(),
-                     ", but the cluster has ", environment_->level->load(),
-                     ". Once all nodes run 0.5.0 or later, run: holdfast cluster upgrade")));
+  if (grpc::Status status = CheckBasicLevel(*environment_, subscription); !status.ok()) {
+    return status;
   }
-  phase_ = Phase::kRunning;
-  queues_ = std::move(subscription.queues);
-  slots_ = WorkerSlots(subscription.slots, subscription.run_max);
+  phase_ = Phase::kTakingOver;
+  is_stopping_ = subscription.is_stopping;
+  slots_ = WorkerSlots(is_stopping_ ? 0 : subscription.slots, subscription.run_max);
   end_at_ = EndBeforeDeadline(*call_);
+  std::string secret = NewStreamSecret();
   holder_ = environment_->engine->OpenHolder(
       LeasesAtClose::kExpire,
-      [this](const EndedLease& notice) { Post([this, notice] { Hear(notice); }); },
-      EndsHeard::kSlots);
+      [this](const EndedLease& notice) { tasks_.Post([this, notice] { Hear(notice); }); },
+      EndsHeard::kSlots, DigestOfStreamSecret(secret));
+  if (environment_->Has(kLevelOfTakeovers)) name_ = BasicCallText(std::move(secret), holder_);
+  StreamsOfThisLoop()[holder_.n] = this;
+  keeper_.Open(holder_, subscription, callers_engine_, ClientOf(call_));
+  if (!is_stopping_) queues_ = std::move(subscription.queues);
   if (environment_->workers != nullptr) {
-    presence_ = environment_->workers->Arrive({.address = call_->connection().peer,
+    presence_ = environment_->workers->Arrive({.address = connection_->peer,
                                                .queues = queues_,
                                                .holder = holder_,
+                                               .name = request.worker(),
                                                .version = "basic API"});
   }
   return grpc::Status::OK;
 }
 
 void ReserveStream::Advance() {
-  if (phase_ == Phase::kOpening || phase_ == Phase::kFinished) return;
+  if (phase_ == Phase::kOpening) return;
   const MonotonicTime now = MonotonicTime::Now();
-  if (now >= end_at_) {
-    End(Phase::kExtending,
-        BasicStatusOf(absl::DeadlineExceededError(
-            "The call has almost reached its deadline. Call Reserve again, and give it none. The "
-            "worker keeps the jobs that it has.")));
+  if (!has_ended()) Run(now);
+  if (has_ended()) WindDown(now);
+  if (call_ == nullptr && phase_ != Phase::kWatching && !tasks_.awaits() &&
+      keeper_.next_due() == kNever) {
+    return Close();
   }
-  if (phase_ == Phase::kRunning) Write(now);
-  if (phase_ != Phase::kAbandoning) KeepLeases(now);
-  if (phase_ == Phase::kRunning && now >= reserve_at_) Reserve();
-  // An extension that is still in flight would undo it.
-  if (now >= abandon_at_ && awaited_ == 0) Abandon();
-  Publish(slots_.taken());
-  const bool has_more =
-      phase_ == Phase::kExtending ? slots_.next_due() != kNever : abandon_at_ != kNever;
-  if (phase_ != Phase::kRunning && awaited_ == 0 && (!has_more || now >= give_up_at_)) {
-    phase_ = Phase::kFinished;
-    return call_->Finish(why_);
+  Publish(slots_.taken(), now);
+  tasks_.WakeAt(NextWake(), now);
+}
+
+void ReserveStream::Run(MonotonicTime now) {
+  if (now >= end_at_) return End(Phase::kWatching, BasicDeadlineStatus());
+  keeper_.Advance(now);
+  if (!keeper_.trouble().ok()) return End(Phase::kExtending, BasicStatusOf(keeper_.trouble()));
+  if (phase_ == Phase::kTakingOver) {
+    if (tasks_.awaits()) return;
+    // One stopped shard must not keep the worker from the others.
+    const absl::Status status = keeper_.takeover_status();
+    if (!status.ok()) return End(Phase::kExtending, BasicStatusOf(status));
+    phase_ = Phase::kRunning;
   }
-  if (now >= abort_at_) {
-    abort_at_ = kNever;
-    call_->Abort(why_);
+  Write(now);
+  if (has_ended()) return;
+  if (now >= reserve_at_) Reserve();
+  if (is_stopping_ && slots_.taken() == 0 && writing_ == Writing::kIdle) {
+    End(Phase::kExtending, grpc::Status::OK);
   }
-  WakeAt(NextWake(), now);
 }
 
 void ReserveStream::Write(MonotonicTime now) {
-  if (is_writing_) {
+  if (writing_ != Writing::kIdle) {
     // The worker does not read. Others can have these jobs before their leases expire.
     if (now >= outbox_.stale_at()) outbox_.GiveBackWaiting();
     return;
   }
-  if (outbox_.empty() && now < write_at_) return;
-  absl::StatusOr<std::string> response = outbox_.TakeResponse();
+  const size_t jobs = !outbox_.empty() && CheckAwake(now) ? slots_.free() : 0;
+  if (jobs == 0 && !outbox_.empty() && now >= outbox_.added_at() + kBasicHoldTime) {
+    outbox_.GiveBackWaiting();
+    slots_.ExpectNoSettlement();
+  }
+  if (jobs == 0 && now < write_at_) return;
+  absl::StatusOr<std::string> response = outbox_.TakeResponse(jobs, name_);
   if (!response.ok()) return End(Phase::kExtending, BasicStatusOf(response.status()));
-  is_writing_ = true;
+  writing_ = Writing::kBusy;
   write_at_ = now + kBasicHeartbeat;
   call_->StartWrite(*std::move(response));
 }
 
+// A finished write is no sign of life, because the kernel of a frozen worker accepts it.
+bool ReserveStream::CheckAwake(MonotonicTime now) {
+  if (pinged_at_ != kNever) return false;
+  if (connection_->probe == nullptr ||
+      tasks_.loop()->MonotonicMicros() - connection_->heard_micros < kBasicSilenceMicros) {
+    return true;
+  }
+  pinged_at_ = now;
+  connection_->probe(tasks_.TaskOf([this] { pinged_at_ = kNever; }));
+  return false;
+}
+
 void ReserveStream::OnWriteDone(bool ok) {
-  is_writing_ = !ok;  // OnCancel follows, and says who ended the call
-  outbox_.Written(ok);
-  if (!ok) return;
-  if (presence_ != nullptr) presence_->Heard();
+  // After a failure, OnCancel says who ended the call.
+  writing_ = ok ? Writing::kIdle : Writing::kFailed;
+  if (ok) outbox_.Written(MonotonicTime::Now());
   Advance();
 }
 
 void ReserveStream::Reserve() {
   reserve_at_ = MonotonicTime();
-  if (reserving_.has_value() || is_writing_ || !outbox_.empty() || slots_.free() == 0) return;
-  reserving_ = callers_engine_->Reserve(
-      {.queues = queues_,
-       .max = static_cast<uint32_t>(slots_.free()),
-       .wait = kBasicReserveWait,
-       .holder = holder_,
-       .lease = {},
-       .request = {},
-       .client = ClientOf(call_)},
-      Await<ExecuteResult>([this](ExecuteResult&& result) { Reserved(std::move(result)); }));
+  if (reserving_.has_value() || writing_ != Writing::kIdle || pinged_at_ != kNever ||
+      !outbox_.empty() || slots_.soon_free() == 0) {
+    return;
+  }
+  const auto reserved = [this](ExecuteResult&& result) { Reserved(std::move(result)); };
+  reserving_ = callers_engine_->Reserve({.queues = queues_,
+                                         .max = static_cast<uint32_t>(slots_.soon_free()),
+                                         .wait = kBasicReserveWait,
+                                         .holder = holder_,
+                                         .lease = {},
+                                         .request = {},
+                                         .client = ClientOf(call_)},
+                                        tasks_.Await<ExecuteResult>(reserved));
 }
 
 void ReserveStream::Reserved(ExecuteResult&& result) {
@@ -193,9 +237,12 @@ void ReserveStream::Reserved(ExecuteResult&& result) {
   const absl::Status& status = result.status;
   if (!result.outcome.grants.empty()) {
     outbox_.Add(std::move(result), now);
-    if (phase_ != Phase::kRunning) outbox_.GiveBackWaiting();
+    if (has_ended()) outbox_.GiveBackWaiting();
   } else if (!status.ok() && !absl::IsResourceExhausted(status) && status != LeasesEndedError()) {
     End(Phase::kExtending, BasicStatusOf(status));
+  } else if (status.ok() && result.outcome.code == OutcomeCode::kHolderGone) {
+    End(Phase::kExtending,
+        BasicStatusOf(absl::UnavailableError("A later call has taken over from this one.")));
   } else if (status.ok() && !AnswerFor(result.outcome.code).ok()) {
     End(Phase::kExtending, FailureOf(result.outcome.code).ToGrpc());
   } else {
@@ -203,141 +250,133 @@ void ReserveStream::Reserved(ExecuteResult&& result) {
   }
 }
 
-void ReserveStream::KeepLeases(MonotonicTime now) {
-  WorkerSlots::Due due = slots_.TakeDue(now);
-  Engine* const engine = environment_->engine;
-  for (const auto& [length, leases] : due.touches) {
-    const auto touched = [this, leases = leases](const ExecuteResult& result) {
-      const MonotonicTime again = MonotonicTime::Now() + kBasicRetryPause;
-      if (result.status.ok() || again >= give_up_at_) return;
-      for (const LeaseRef& lease : leases) slots_.Retry(lease, again);
-    };
-    const TouchCommand touch = {leases, LogDuration::Micros(absl::ToInt64Microseconds(length))};
-    engine->Execute({.request = {}, .body = touch}, Await<ExecuteResult>(touched), kNoClient);
-  }
-  for (const LeaseRef& lease : due.looks) {
-    const auto looked = [this, lease](const JobResult& found) {
-      const Job job = found.jobs.empty() ? Job() : found.jobs.front().job;
-      const bool is_current = job.state == JobState::kReserved && job.token == lease.token;
-      if (found.status.ok() && !is_current) slots_.Vanished(lease);
-    };
-    engine->Ask(JobQuery{.job = lease.job, .with_payload = false}, Await<JobResult>(looked));
-  }
-  if (due.overdue == JobId()) return;
-  End(Phase::kExtending,
-      BasicStatusOf(absl::UnavailableError(absl::StrCat(
-          "Job ", due.overdue.value(),
-          " has not been settled for an hour after its longest run time. Call Reserve again."))));
-}
-
-void ReserveStream::Abandon() {
-  abandon_at_ = kNever;
-  const AbandonCommand command = {.leases = slots_.Running(), .grace = kBasicGrace};
-  if (command.leases.empty()) return;
-  const auto abandoned = [this](const ExecuteResult& result) {
-    if (!result.status.ok()) abandon_at_ = MonotonicTime::Now() + kBasicRetryPause;
-  };
-  environment_->engine->Execute({.request = {}, .body = command}, Await<ExecuteResult>(abandoned),
-                                kNoClient);
-}
-
 void ReserveStream::Hear(const EndedLease& notice) {
   using Why = EndedLease::Why;
   // A cancelled job that waits for its worker must still reach it, or it would wait until expiry.
-  const bool has_ended = notice.why != Why::kLast && notice.why != Why::kCancelling;
-  if (has_ended) outbox_.Withdraw({notice.job, notice.token});
-  slots_.Hear(notice);
+  const bool is_end = notice.why != Why::kLast && notice.why != Why::kCancelling;
+  if (is_end) outbox_.Withdraw({notice.job, notice.token});
+  keeper_.Hear(notice);
 }
 
 void ReserveStream::End(Phase phase, grpc::Status why) {
-  if (phase_ != Phase::kOpening && phase_ != Phase::kRunning) return;
+  if (has_ended()) return;
   const MonotonicTime now = MonotonicTime::Now();
   phase_ = phase;
   why_ = std::move(why);
-  end_at_ = kNever;
-  abort_at_ = now + kBasicStatusWait;
-  give_up_at_ = now + kBasicRetryTime;
+  finish_at_ = now + kBasicStatusWait;
   outbox_.GiveBackWaiting();
   if (reserving_.has_value()) environment_->engine->CancelReserve(*reserving_);
-  if (phase == Phase::kExtending) return slots_.ExtendAll(now);
-  abandon_at_ = now;
+  if (phase == Phase::kAbandoning) return Abandon();
+  slots_.ExtendAll(now);
 }
 
-void ReserveStream::Publish(size_t jobs) {
+void ReserveStream::WindDown(MonotonicTime now) {
+  if (writing_ == Writing::kFailed) {
+    phase_ == Phase::kAbandoning ? outbox_.CutOff() : outbox_.Unwritten();
+    writing_ = Writing::kIdle;
+  }
+  if (phase_ == Phase::kWatching && call_ == nullptr) {
+    const rpc::ConnectionEnd end = connection_->end;
+    if (end >= rpc::ConnectionEnd::kBroken &&
+        connection_->end_micros > ended_micros_ + kBasicSingleUseMicros) {
+      if (presence_ != nullptr && slots_.taken() > 0) presence_->Lost();
+      Abandon();
+    } else if (end != rpc::ConnectionEnd::kOpen || slots_.taken() == slots_.ended()) {
+      phase_ = Phase::kExtending;
+    }
+  }
+  if (phase_ == Phase::kExtending) slots_.StopLooking();
+  if (now >= give_up_at_) keeper_.Stop();
+  keeper_.Advance(now);
+  if (finish_at_ == kNever || (tasks_.awaits() && now < finish_at_)) return;
+  finish_at_ = kNever;
+  ended_micros_ = tasks_.loop()->MonotonicMicros();
+  call_->Finish(why_);
+}
+
+void ReserveStream::Abandon() {
+  const MonotonicTime now = MonotonicTime::Now();
+  phase_ = Phase::kAbandoning;
+  give_up_at_ = std::min(give_up_at_, now + kBasicRetryTime);
+  // A worker gives up on a frozen node, and goes on with its jobs. So their leases stay as they
+  // are.
+  if (tasks_.WasJustFrozen(now)) return keeper_.Stop();
+  const int64_t silent_micros = tasks_.loop()->MonotonicMicros() - connection_->heard_micros;
+  const bool has_vanished = connection_->end == rpc::ConnectionEnd::kTimedOut;
+  keeper_.Abandon(has_vanished ? now - absl::Microseconds(silent_micros) : now);
+}
+
+void ReserveStream::Publish(size_t jobs, MonotonicTime now) {
   if (std::exchange(is_busy_, jobs > 0) != (jobs > 0)) {
-    uint32_t& busy_calls = call_->connection().busy_calls;
+    uint32_t& busy_calls = connection_->busy_calls;
     busy_calls = is_busy_ ? busy_calls + 1 : busy_calls - 1;
   }
-  if (presence_ == nullptr || phase_ == Phase::kFinished) return;
-  presence_->Holds(slots_.taken() - slots_.ended());
-  const WorkerReport report = {static_cast<uint32_t>(slots_.ended()), slots_.is_stuck()};
-  if (report.abandoned_handlers != reported_.abandoned_handlers ||
-      report.stuck != reported_.stuck) {
-    presence_->Reports(reported_ = report);
+  if (presence_ == nullptr) return;
+  if (std::exchange(heard_micros_, connection_->heard_micros) != connection_->heard_micros) {
+    presence_->Heard();
   }
+  presence_->Holds(slots_.taken() - slots_.ended());
+  const WorkerReport report = {.abandoned_handlers = static_cast<uint32_t>(slots_.ended()),
+                               .stuck = slots_.is_stuck(),
+                               .is_silent = now >= pinged_at_ + kBasicHoldTime,
+                               .has_no_call = call_ == nullptr && jobs > 0};
+  if (report != reported_) presence_->Reports(reported_ = report);
 }
 
 // Leaves out the times that only an event can unblock.
 MonotonicTime ReserveStream::NextWake() const {
-  if (phase_ == Phase::kAbandoning)
-    return std::min(abort_at_, awaited_ == 0 ? abandon_at_ : kNever);
-  if (phase_ == Phase::kExtending) return std::min(abort_at_, slots_.next_due());
-  return std::min({end_at_, slots_.next_due(), is_writing_ ? outbox_.stale_at() : write_at_,
-                   reserve_at_ == MonotonicTime() ? kNever : reserve_at_});
+  if (has_ended()) return std::min(finish_at_, keeper_.next_due());
+  const MonotonicTime due = std::min(end_at_, keeper_.next_due());
+  if (phase_ == Phase::kTakingOver) return due;
+  const MonotonicTime held_until = outbox_.empty() ? kNever : outbox_.added_at() + kBasicHoldTime;
+  return std::min(
+      {due, reserve_at_ == MonotonicTime() ? kNever : reserve_at_,
+       writing_ == Writing::kIdle ? std::min(write_at_, held_until) : outbox_.stale_at()});
 }
 
-// A timer cannot be cancelled, so none is set for long.
-void ReserveStream::WakeAt(MonotonicTime at, MonotonicTime now) {
-  at = std::min(at, now + kBasicWakeEvery);
-  if (at >= wake_at_) return;
-  wake_at_ = at;
-  Executor* const loop = call_->loop();
-  loop->RunAt(loop->MonotonicMicros() + absl::ToInt64Microseconds(at - now) + 1,
-              [this, at, alive = std::weak_ptr(alive_)] {
-                if (alive.expired() || at != wake_at_) return;
-                NoteFreeze();
-                wake_at_ = kNever;
-                Advance();
-              });
-}
-
-void ReserveStream::NoteFreeze() {
-  const MonotonicTime now = MonotonicTime::Now();
-  if (wake_at_ + kBasicWakeEvery < now) thawed_at_ = now;
+void ReserveStream::Close() {
+  Publish(0, MonotonicTime::Now());
+  if (!holder_.none()) {
+    StreamsOfThisLoop().erase(holder_.n);
+    environment_->engine->CloseHolder(holder_, LeasesAtClose::kExpire);
+  }
+  environment_->calls->Leave(this);
+  delete this;
 }
 
 void ReserveStream::OnCancel() {
   const bool by_node = auth::WasEndedByGuard(*call_) || call_->was_ended_by_server();
   const bool stays = by_node && !auth::WasRevoked(*call_);
-  if (phase_ == Phase::kRunning && !by_node && slots_.taken() > 0 && presence_ != nullptr) {
-    presence_->Lost();
-  }
+  // If the node is slow, the client's timer comes first.
+  if (!by_node && MonotonicTime::Now() >= end_at_) End(Phase::kWatching, BasicDeadlineStatus());
+  if (!has_ended() && !by_node && slots_.taken() > 0 && presence_ != nullptr) presence_->Lost();
   End(stays ? Phase::kExtending : Phase::kAbandoning, grpc::Status::CANCELLED);
-  // A worker gives up on a frozen node, and goes on with its jobs. So their leases stay as they
-  // are.
-  NoteFreeze();
-  if (!by_node && MonotonicTime::Now() < thawed_at_ + kBasicWakeEvery) abandon_at_ = kNever;
   Advance();
 }
 
 void ReserveStream::OnDone() {
-  Publish(0);
-  if (!holder_.none()) environment_->engine->CloseHolder(holder_, LeasesAtClose::kExpire);
-  environment_->calls->Leave(this);
-  delete this;
+  call_ = nullptr;
+  Advance();
 }
 
 void ReserveStream::Drain(MonotonicTime) {
-  Post([this] { End(Phase::kExtending, BasicDrainStatus()); });
+  tasks_.Post([this] { Stop(MonotonicTime::Now() + kBasicRetryTime); });
 }
 
 void ReserveStream::EndNow() {
-  Post([this] {
-    End(Phase::kExtending, BasicDrainStatus());
-    give_up_at_ = MonotonicTime();
+  tasks_.Post([this] { Stop(MonotonicTime()); });
+}
+
+void ReserveStream::Abort() {
+  tasks_.Post([this] {
+    if (call_ != nullptr) call_->Abort(BasicDrainStatus());
   });
 }
 
-void ReserveStream::Abort() { call_->Abort(BasicDrainStatus()); }
+void ReserveStream::Stop(MonotonicTime give_up_at) {
+  End(Phase::kExtending, BasicDrainStatus());
+  if (phase_ == Phase::kWatching) phase_ = Phase::kExtending;
+  give_up_at_ = std::min(give_up_at_, give_up_at);
+}
 
 }  // namespace holdfast

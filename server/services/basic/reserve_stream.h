@@ -1,15 +1,16 @@
-// One Reserve call of the basic API. It sends a job for each free slot, and keeps the leases, so
-// that the worker needs no timer (docs/adr/0049-the-basic-api.md).
+// One Reserve call of the basic API. It sends a job for each free slot, and its LeaseKeeper looks
+// after their leases (docs/adr/0049-the-basic-api.md).
 //
-//   kOpening ──request──▶ kRunning ──the node ends the call──▶ kExtending ──▶ kFinished
-//                            └───────the worker leaves───────▶ kAbandoning ──▶ kFinished
+//   kOpening ──▶ kTakingOver ──▶ kRunning ──the node ends the call──▶ kExtending ◀─┐
+//                                   ├───────its deadline is near────▶ kWatching ───┤
+//                                   └───────the worker leaves───────▶ kAbandoning ◀┘
 //
-// The first cause counts. The call finishes once the engine owes it nothing, so a stopping node
-// waits for the last touches. If those take long, the worker gets the status earlier.
+// The first cause counts. The object outlasts its call until the keeper has nothing more to do, so
+// a stopping node waits for the last extensions. In kWatching, it stays for as long as the worker
+// has jobs, to notice the end of its connection.
 //
-// Bounds: one reserve and one write at a time, and a touch and a read for each slot.
-// Thread-safety: loop-bound, except for the methods of LastingCall. The engine's callbacks post to
-// the loop. Ownership: it deletes itself in OnDone.
+// Bounds: one reserve and one write at a time.
+// Thread-safety: loop-bound, except for the methods of LastingCall. Ownership: it deletes itself.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BASIC_RESERVE_STREAM_H_
 #define HOLDFAST_SERVER_SERVICES_BASIC_RESERVE_STREAM_H_
@@ -25,6 +26,8 @@
 #include "rpc/call.h"
 #include "server/engine/engine.h"
 #include "server/services/basic/job_outbox.h"
+#include "server/services/basic/lease_keeper.h"
+#include "server/services/basic/loop_tasks.h"
 #include "server/services/basic/worker_slots.h"
 #include "server/services/calls/worker_registry.h"
 #include "server/services/jobs/call_registry.h"
@@ -32,41 +35,48 @@
 
 namespace holdfast {
 
-class ReserveStream final : private rpc::Observer, private LastingCall {
+class ReserveStream final : private rpc::Observer, private LastingCall, private LoopTasks::Owner {
  public:
   // `environment` outlives the call.
   static void Start(const CallEnvironment* environment, rpc::Call* call);
+  // This lease is about to be settled. If the holder's call is on this thread's loop, it reserves
+  // the next job now, so that both commands can share an entry of the log.
+  static void ExpectSettlement(const Holder& holder, const LeaseRef& lease);
 
  private:
-  enum class Phase : uint8_t { kOpening, kRunning, kExtending, kAbandoning, kFinished };
+  enum class Phase : uint8_t {
+    kOpening,
+    kTakingOver,
+    kRunning,
+    kWatching,
+    kExtending,
+    kAbandoning
+  };
+  enum class Writing : uint8_t { kIdle, kBusy, kFailed };
   static constexpr MonotonicTime kNever = MonotonicTime::InfiniteFuture();
 
   ReserveStream(const CallEnvironment* environment, rpc::Call* call);
 
   grpc::Status Open(const rpc::Received& received);
+  bool has_ended() const { return phase_ > Phase::kRunning; }
 
-  // Does all that is due. Every event ends with it.
-  void Advance();
+  // Every event ends with it.
+  void Advance() override;
+  void Run(MonotonicTime now);
   void Write(MonotonicTime now);
+  // False if the worker has been silent, and has not responded to a ping yet.
+  bool CheckAwake(MonotonicTime now);
   void Reserve();
   void Reserved(ExecuteResult&& result);
-  void KeepLeases(MonotonicTime now);
-  void Abandon();
   void Hear(const EndedLease& notice);
-  // `phase`: kExtending or kAbandoning.
+  // REQUIRES: `phase` is one of the last three.
   void End(Phase phase, grpc::Status why);
+  void WindDown(MonotonicTime now);
+  void Abandon();
   // Tells the connection and the list of workers what the worker holds.
-  void Publish(size_t jobs);
+  void Publish(size_t jobs, MonotonicTime now);
   MonotonicTime NextWake() const;
-  void WakeAt(MonotonicTime at, MonotonicTime now);
-  void NoteFreeze();
-
-  // Runs `change` and then Advance on the loop, unless the call is done by then. Any thread.
-  template <class Change>
-  void Post(Change change);
-  // A callback for the engine that posts `then(result)`. The call stays open until then.
-  template <class Result, class Then>
-  auto Await(Then then);
+  void Close();
 
   void OnRead(const rpc::Received* received) override;
   void OnWriteDone(bool ok) override;
@@ -75,35 +85,39 @@ class ReserveStream final : private rpc::Observer, private LastingCall {
   void Drain(MonotonicTime deadline) override;
   void EndNow() override;
   void Abort() override;
+  // The node is stopping, and repeats no command after `give_up_at`.
+  void Stop(MonotonicTime give_up_at);
 
   const CallEnvironment* const environment_;
-  rpc::Call* const call_;
-  // Confined to the caller. The node keeps leases in its own name, also after a token has lapsed.
-  Engine* const callers_engine_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // tasks hold it weakly
+  rpc::Call* call_;  // nullptr after OnDone
+  const std::shared_ptr<rpc::Connection> connection_;
+  const std::shared_ptr<Engine> callers_engine_;
+  LoopTasks tasks_;
 
   Phase phase_ = Phase::kOpening;
   grpc::Status why_;
   std::vector<std::string> queues_;
+  bool is_stopping_ = false;
   Holder holder_;
+  std::string name_;  // ReserveResponse.call
   WorkerSlots slots_;
+  LeaseKeeper keeper_;
   JobOutbox outbox_;
   std::unique_ptr<WorkerPresence> presence_;  // may be nullptr
   WorkerReport reported_;
-  bool is_busy_ = false;  // counted in Connection::busy_calls
+  int64_t heard_micros_ = 0;  // as the list of workers knows it
+  bool is_busy_ = false;      // counted in Connection::busy_calls
 
-  size_t awaited_ = 0;  // callbacks of the engine
   std::optional<ReserveId> reserving_;
-  bool is_writing_ = false;  // stays set once a write has failed
+  Writing writing_ = Writing::kIdle;
 
-  MonotonicTime reserve_at_;  // no reserve before this
-  MonotonicTime write_at_;    // the next response, even without jobs
-  MonotonicTime end_at_ = kNever;
-  MonotonicTime abandon_at_ = kNever;
-  MonotonicTime abort_at_ = kNever;
+  MonotonicTime reserve_at_;           // no reserve before this
+  MonotonicTime write_at_;             // the next response, even without jobs
+  MonotonicTime pinged_at_ = kNever;   // while the worker has not responded
+  MonotonicTime end_at_ = kNever;      // before the deadline
+  MonotonicTime finish_at_ = kNever;   // the worker gets its status, at the latest
   MonotonicTime give_up_at_ = kNever;  // no command is repeated after this
-  MonotonicTime wake_at_ = kNever;     // of the earliest timer
-  MonotonicTime thawed_at_ = MonotonicTime::InfinitePast();
+  int64_t ended_micros_ = 0;           // by the loop's clock
 };
 
 }  // namespace holdfast
