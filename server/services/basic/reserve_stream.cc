@@ -279,7 +279,6 @@ void ReserveStream::WindDown(MonotonicTime now) {
     const rpc::ConnectionEnd end = connection_->end;
     if (end >= rpc::ConnectionEnd::kBroken &&
         connection_->end_micros > ended_micros_ + kBasicSingleUseMicros) {
-      if (presence_ != nullptr && slots_.taken() > 0) presence_->Lost();
       Abandon();
     } else if (end != rpc::ConnectionEnd::kOpen || slots_.taken() == slots_.ended()) {
       phase_ = Phase::kExtending;
@@ -298,6 +297,8 @@ void ReserveStream::Abandon() {
   const MonotonicTime now = MonotonicTime::Now();
   phase_ = Phase::kAbandoning;
   give_up_at_ = std::min(give_up_at_, now + kBasicRetryTime);
+  const bool is_lost = connection_->end >= rpc::ConnectionEnd::kBroken && slots_.taken() > 0;
+  if (is_lost && presence_ != nullptr) presence_->Lost();
   // A worker gives up on a frozen node, and goes on with its jobs. So their leases stay as they
   // are.
   if (tasks_.WasJustFrozen(now)) return keeper_.Stop();
@@ -349,7 +350,6 @@ void ReserveStream::OnCancel() {
   const bool stays = by_node && !auth::WasRevoked(*call_);
   // If the node is slow, the client's timer comes first.
   if (!by_node && MonotonicTime::Now() >= end_at_) End(Phase::kWatching, BasicDeadlineStatus());
-  if (!has_ended() && !by_node && slots_.taken() > 0 && presence_ != nullptr) presence_->Lost();
   End(stays ? Phase::kExtending : Phase::kAbandoning, grpc::Status::CANCELLED);
   Advance();
 }
