@@ -205,6 +205,7 @@ void LeaseKeeper::Failed(const LeaseRef& lease, WorkerSlots::Step step, Monotoni
 // late. The worker's next call then takes the job back.
 void LeaseKeeper::Lose(const LeaseRef& lease) {
   if (!slots_->Free(lease)) return;
+  has_successor_ = true;
   trouble_.Update(absl::UnavailableError(absl::StrCat("Another call has taken over job ",
                                                       lease.job.value(), ". Call Reserve again.")));
 }

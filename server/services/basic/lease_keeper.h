@@ -33,6 +33,8 @@ class LeaseKeeper {
   absl::Status takeover_status() const { return has_reached_ ? absl::OkStatus() : failure_; }
   // Not OK: the call must end, so that the worker makes a new one.
   const absl::Status& trouble() const { return trouble_; }
+  // Another call has taken one of its leases.
+  bool has_successor() const { return has_successor_; }
 
   void Hear(const EndedLease& notice);
   // The worker has left, and was last known to run at `alive_at`. Nothing else is due from now on.
@@ -65,6 +67,7 @@ class LeaseKeeper {
   std::shared_ptr<Engine> callers_engine_;
   bool keeps_ = true;
   bool has_reached_ = false;
+  bool has_successor_ = false;
   absl::Status failure_;  // the last one
   absl::Status trouble_;
   MonotonicTime abandon_at_ = kNever;

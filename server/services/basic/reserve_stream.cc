@@ -160,7 +160,11 @@ void ReserveStream::Advance() {
 void ReserveStream::Run(MonotonicTime now) {
   if (now >= end_at_) return End(Phase::kWatching, BasicDeadlineStatus());
   keeper_.Advance(now);
-  if (!keeper_.trouble().ok()) return End(Phase::kExtending, BasicStatusOf(keeper_.trouble()));
+  if (!keeper_.trouble().ok()) {
+    // A worker with a later call may never have read this one. It can name the jobs that it has.
+    return End(keeper_.has_successor() ? Phase::kAbandoning : Phase::kExtending,
+               BasicStatusOf(keeper_.trouble()));
+  }
   if (phase_ == Phase::kTakingOver) {
     if (tasks_.awaits()) return;
     // One stopped shard must not keep the worker from the others.
@@ -302,6 +306,7 @@ void ReserveStream::Abandon() {
   // A worker gives up on a frozen node, and goes on with its jobs. So their leases stay as they
   // are.
   if (tasks_.WasJustFrozen(now)) return keeper_.Stop();
+  if (keeper_.has_successor()) return keeper_.Abandon(MonotonicTime());
   const int64_t silent_micros = tasks_.loop()->MonotonicMicros() - connection_->heard_micros;
   const bool has_vanished = connection_->end == rpc::ConnectionEnd::kTimedOut;
   keeper_.Abandon(has_vanished ? now - absl::Microseconds(silent_micros) : now);
