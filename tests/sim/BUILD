@@ -42,6 +42,7 @@ PROFILES = [
     "pending/*",
     "pipelines/*",
     "run",
+    "takeovers/*",
     "why/*",
 ]
 

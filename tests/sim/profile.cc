@@ -382,6 +382,14 @@ Profile PendingProfile() {
   return profile;
 }
 
+Profile TakeoverProfile() {
+  Profile profile = MessageProfile();
+  profile.name = "takeovers";
+  profile.what = "basic workers that cancel their calls and take over, with late commands";
+  profile.workload = Workload::kTakeovers;
+  return profile;
+}
+
 Profile WorkflowProfile(Workload workload, std::string_view name, const char* what) {
   Profile profile = PipelineProfile();
   profile.name = name;
@@ -398,6 +406,7 @@ std::vector<Profile> MakeProfiles() {
   profiles.push_back(MessageProfile());
   profiles.push_back(TopicProfile());
   profiles.push_back(PendingProfile());
+  profiles.push_back(TakeoverProfile());
   profiles.push_back(
       WorkflowProfile(Workload::kWorkflows, "workflows",
                       "trees of steps and children, with kicks, cancels and purges"));
@@ -437,7 +446,8 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   DrawSurroundings(random, &setup);
   if (profile.workload == Workload::kTravel || profile.workload == Workload::kStories ||
       profile.workload == Workload::kPipelines || profile.workload == Workload::kMessages ||
-      profile.workload == Workload::kTopics || profile.workload == Workload::kPending) {
+      profile.workload == Workload::kTopics || profile.workload == Workload::kPending ||
+      profile.workload == Workload::kTakeovers) {
     DrawShards(random, &setup);
   }
   // The shortest timeout is a second, and some should end during the faults.

@@ -30,6 +30,7 @@ enum class Workload : uint8_t {
   kPipelines,
   kMessages,
   kPending,
+  kTakeovers,
   kInboxes,
   kWorkflows,
   kTightWorkflows,

@@ -10,6 +10,7 @@
 #include "tests/sim/push/push_run.h"
 #include "tests/sim/push/topic_run.h"
 #include "tests/sim/stories/story_run.h"
+#include "tests/sim/takeovers/takeover_run.h"
 #include "tests/sim/travel/travel_run.h"
 #include "tests/sim/workflows/inbox_run.h"
 #include "tests/sim/workflows/workflow_run.h"
@@ -26,6 +27,7 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
   if (profile->workload == Workload::kPipelines) return RunPipelines(schedule, trace);
   if (profile->workload == Workload::kMessages) return RunMessages(schedule, trace);
   if (profile->workload == Workload::kPending) return RunPending(schedule, trace);
+  if (profile->workload == Workload::kTakeovers) return RunTakeovers(schedule, trace);
   if (profile->workload == Workload::kInboxes) return RunInboxes(schedule, trace);
   if (HasWorkflows(profile->workload)) return RunWorkflows(schedule, trace);
   return profile->layer == Layer::kCore ? RunCore(schedule, trace) : RunEngine(schedule, trace);

@@ -138,6 +138,13 @@ struct RunStats {
   uint64_t pending_cancels = 0;
   uint64_t pending_timeouts = 0;
   uint64_t pending_repeats = 0;
+  uint64_t adoptions_first = 0;
+  uint64_t adoptions_after_cancel = 0;
+  uint64_t adoptions_after_report = 0;
+  uint64_t reports_after_cancel = 0;
+  uint64_t resumed_leases = 0;
+  uint64_t unnamed_returns = 0;
+  uint64_t late_commands = 0;
   uint64_t tables = 0;
   uint64_t replica_moves = 0;
   uint64_t cancelled_moves = 0;

@@ -23,7 +23,7 @@ constexpr unsigned kJobs = 2;
 uint64_t SeedsByDefault(Workload workload) {
   if (workload == Workload::kJobs || workload == Workload::kStories ||
       workload == Workload::kMessages || workload == Workload::kTopics ||
-      workload == Workload::kPending)
+      workload == Workload::kPending || workload == Workload::kTakeovers)
     return 40;
   return workload == Workload::kPush || workload == Workload::kPipelines ? 60 : 150;
 }
@@ -128,6 +128,15 @@ void ExpectPending(const RunStats& stats) {
   EXPECT_GT(stats.snapshots, 0u);
 }
 
+void ExpectTakeovers(const RunStats& stats) {
+  for (const uint64_t common : {stats.adoptions_first, stats.adoptions_after_cancel,
+                                stats.adoptions_after_report, stats.reports_after_cancel,
+                                stats.unnamed_returns, stats.late_commands, stats.refused_tokens}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  for (const uint64_t rare : {stats.resumed_leases, stats.snapshots}) EXPECT_GT(rare, 0u);
+}
+
 // What the judges of workflows/ have seen.
 void ExpectWorkflows(Workload workload, const RunStats& stats) {
   for (const uint64_t common : {stats.suspensions, stats.children, stats.backups}) {
@@ -175,6 +184,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   if (profile.workload == Workload::kTopics) ExpectTopics(stats);
   if (profile.workload == Workload::kMessages) ExpectMessages(stats);
   if (profile.workload == Workload::kPending) ExpectPending(stats);
+  if (profile.workload == Workload::kTakeovers) ExpectTakeovers(stats);
   if (HasWorkflows(profile.workload)) ExpectWorkflows(profile.workload, stats);
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);
