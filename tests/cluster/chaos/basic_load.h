@@ -2,6 +2,7 @@
 //
 // Each queue has one worker, so a slot that is never freed stops that queue. Some jobs take longer
 // than their lease, some fail once, and most are settled through another node than their call's.
+// Two workers keep cancelling their calls, and take over at the next node.
 //
 // Bounds: one record for each job. A producer waits while 50 of its jobs are not done.
 // Thread-safety: thread-compatible.

@@ -14,6 +14,7 @@
 #include "tests/cluster/chaos/result_load.h"
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/cluster/chaos/sqs_load.h"
+#include "tests/cluster/chaos/takeover_checkers.h"
 #include "tests/cluster/chaos/travel_load.h"
 #include "tests/cluster/chaos/workflow_load.h"
 #include "tests/support/process.h"
@@ -74,7 +75,7 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   for (const char* kind :
        {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked, kMovedJobsChecked,
         kBackupsChecked, kResultsChecked, kPushedJobsChecked, kReturnedEventsChecked,
-        kSqsFifoChecked, kWorkflowsChecked, kFlowWaitsChecked}) {
+        kSqsFifoChecked, kWorkflowsChecked, kFlowWaitsChecked, kTakeoversChecked}) {
     EXPECT_TRUE(verdict.checked.contains(kind)) << kind;
   }
   EXPECT_GT(verdict.by_beanstalkd, 0u);

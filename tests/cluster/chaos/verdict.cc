@@ -15,6 +15,7 @@
 #include "tests/cluster/chaos/result_load.h"
 #include "tests/cluster/chaos/sqs_checkers.h"
 #include "tests/cluster/chaos/sqs_load.h"
+#include "tests/cluster/chaos/takeover_checkers.h"
 #include "tests/cluster/chaos/travel_checkers.h"
 #include "tests/cluster/chaos/travel_load.h"
 #include "tests/cluster/chaos/workflow_checkers.h"
@@ -82,6 +83,10 @@ RuleRows RulesCheckedIn(const Verdict& verdict) {
                                {"twins of a unique job", kUniqueKeyRule},
                                {"pending jobs early, lost or left", kTransactionRule},
                                {"give-backs that left a trace", kGiveBackRule}});
+  }
+  if (verdict.checked.contains(kTakeoversChecked)) {
+    rules.insert(rules.end(), {{"basic jobs with two valid leases", kBasicOneLeaseRule},
+                               {"named leases that were taken away", kBasicNamedLeaseRule}});
   }
   if (verdict.checked.contains(kGroupJobsChecked)) {
     rules.insert(rules.end(), {{"jobs that passed one of their group", kGroupOrderRule},
