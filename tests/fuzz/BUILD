@@ -12,6 +12,7 @@ holdfast_package(
         "fuzz_run_test": {
             "size": "medium",
             "data": [
+                "//proto/holdfast/basic/v1:basic_descriptor_set.pb",
                 "//proto/holdfast/v1:v1_descriptor_set.pb",
                 "//server:holdfast",
             ],
@@ -56,5 +57,6 @@ holdfast_fuzz_test(
         "//server/engine",
         "//server/engine/codec",
         "//server/services/basic",
+        "@absl",
     ],
 )

@@ -16,6 +16,7 @@ absl::Status Api::Load(const std::string& path) {
   if (!input || !files.ParseFromIstream(&input)) {
     return absl::InvalidArgumentError(absl::StrCat(path, " is no descriptor set"));
   }
+  const size_t earlier_methods = methods_.size();
   for (const pb::FileDescriptorProto& proto : files.file()) {
     const pb::FileDescriptor* const file = pool_.BuildFile(proto);
     if (file == nullptr) {
@@ -31,11 +32,14 @@ absl::Status Api::Load(const std::string& path) {
                             .name = method->name(),
                             .input = method->input_type(),
                             .output = method->output_type(),
-                            .streaming = method->client_streaming()});
+                            .streaming = method->client_streaming(),
+                            .has_many_answers = method->server_streaming()});
       }
     }
   }
-  if (methods_.empty()) return absl::InvalidArgumentError(absl::StrCat(path, " has no service"));
+  if (methods_.size() == earlier_methods) {
+    return absl::InvalidArgumentError(absl::StrCat(path, " has no service"));
+  }
   return absl::OkStatus();
 }
 

@@ -1,7 +1,7 @@
-// The public API as its descriptor set tells it: every method of every service, and the comments.
+// The public API as its descriptor sets tell it: every method of every service, and the comments.
 //
 // Nothing here is generated from the .proto files, so that a new method or field is fuzzed as soon
-// as the descriptor set has it.
+// as a descriptor set has it.
 //
 // Thread-safety: thread-safe once loaded.
 
@@ -28,11 +28,15 @@ struct Method {
   const google::protobuf::Descriptor* input = nullptr;
   const google::protobuf::Descriptor* output = nullptr;
   bool streaming = false;  // the client may send several messages
+  bool has_many_answers = false;
 };
+
+// The basic API's service. Its ids, leases and keys are texts.
+inline constexpr char kBasicService[] = "JobQueue";
 
 class Api {
  public:
-  // Reads a FileDescriptorSet with imports and comments. To be called once, first.
+  // Reads a FileDescriptorSet with imports and comments. Call it for each set before all else.
   absl::Status Load(const std::string& path);
 
   const std::vector<Method>& methods() const { return methods_; }

@@ -99,12 +99,14 @@ uint64_t CallLog::items_refused() const {
   return items_refused_;
 }
 
-uint64_t CallLog::succeeded(const std::string& path) const {
+void CallLog::TookOver() {
   const absl::MutexLock lock(&mutex_);
-  const auto ends = ends_.find(path);
-  if (ends == ends_.end()) return 0;
-  const auto ok = ends->second.find("OK");
-  return ok == ends->second.end() ? 0 : ok->second;
+  ++takeovers_;
+}
+
+uint64_t CallLog::takeovers() const {
+  const absl::MutexLock lock(&mutex_);
+  return takeovers_;
 }
 
 std::string CallLog::Describe(const Call& call) const {
@@ -135,7 +137,7 @@ std::string CallLog::Summary() const {
     absl::StrAppend(&text, "\n");
   }
   absl::StrAppend(&text, calls_, " calls; of jobs, leases and messages ", items_done_, " done, ",
-                  items_refused_, " refused\n");
+                  items_refused_, " refused; ", takeovers_, " takeovers\n");
   return text;
 }
 

@@ -43,13 +43,14 @@ class CallLog {
   void ShowsDefect(const Call& call);
   // Counts what the answer says of each job, lease or message.
   void Answered(const google::protobuf::Message& answer);
+  // Counts a basic Reserve that was admitted with a previous call and leases.
+  void TookOver();
 
   uint64_t calls() const;
   // How many jobs, leases and messages were taken, and how many refused by themselves.
   uint64_t items_done() const;
   uint64_t items_refused() const;
-  // How many calls of the method ended with OK.
-  uint64_t succeeded(const std::string& path) const;
+  uint64_t takeovers() const;
 
   // The first call of ShowsDefect, as text; "": none.
   std::string defect() const;
@@ -73,6 +74,7 @@ class CallLog {
   uint64_t calls_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t items_done_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t items_refused_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t takeovers_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast::testing

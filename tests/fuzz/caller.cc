@@ -1,5 +1,7 @@
 #include "tests/fuzz/caller.h"
 
+#include <utility>
+
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "tests/fuzz/damage.h"
@@ -13,8 +15,17 @@ constexpr int kTriesMax = 20;
 
 // How often a method is called, compared to others.
 int WeightOf(const Method& method) {
-  if (method.streaming) return 6;
-  return method.service == "Holdfast" ? 2 : 1;
+  if (method.streaming || method.has_many_answers) return 6;
+  return method.service == "Holdfast" || method.service == kBasicService ? 2 : 1;
+}
+
+bool IsTakeover(const Api& api, const Method& method, const std::string& bytes) {
+  const auto* const previous = method.input->FindFieldByName("previous_call");
+  const std::unique_ptr<google::protobuf::Message> request = api.NewMessage(method.input);
+  if (previous == nullptr || !request->ParseFromString(bytes)) return false;
+  const auto* const fields = request->GetReflection();
+  return fields->HasField(*request, previous) &&
+         fields->FieldSize(*request, method.input->FindFieldByName("leases")) > 0;
 }
 
 }  // namespace
@@ -65,17 +76,22 @@ void Caller::MakeCall(const Method& method) {
   if (prng_.Chance(1, 200)) messages = prng_.Chance(1, 2) ? 0 : 2;
 
   const auto logged = shared_.log->Begin(number_, node, &method);
+  bool is_takeover = false;
   Conversation call(shared_.nodes->channel(node), method.path, timeout,
-                    [&](const std::string& answer) { Learn(method, answer); });
+                    [&](const std::string& answer) {
+                      Learn(method, answer);
+                      if (std::exchange(is_takeover, false)) shared_.log->TookOver();
+                    });
   for (uint64_t i = 0; i < messages; ++i) {
     const std::string message = NextMessage(method, static_cast<int>(i));
     shared_.log->Sent(logged.get(), message);
+    is_takeover = method.service == kBasicService && IsTakeover(*shared_.api, method, message);
     if (!call.Send(message)) break;
     if (!method.streaming) continue;
     // Time for answers: the next message may be about jobs that they bring.
     if (!call.Listen(absl::Milliseconds(prng_.Below(50))) || !shared_.pacer->Next()) break;
   }
-  End(&call);
+  End(method, &call);
   const grpc::Status status = call.Finish();
   const auto code = static_cast<absl::StatusCode>(status.error_code());
   shared_.log->Ended(logged.get(), absl::StatusCodeToString(code), status.error_message());
@@ -85,12 +101,14 @@ void Caller::MakeCall(const Method& method) {
   }
 }
 
-void Caller::End(Conversation* call) {
+void Caller::End(const Method& method, Conversation* call) {
+  // A half-close does not end such a call, so most are cancelled.
+  const bool is_endless = method.has_many_answers && !method.streaming;
   const uint64_t way = prng_.Below(40);
   if (way == 0) return;
   if (way > 1) call->HalfClose();
-  if (way > 3) return;
-  call->Listen(absl::Milliseconds(prng_.Below(20)));
+  if (way > (is_endless ? 33 : 3)) return;
+  call->Listen(absl::Milliseconds(prng_.Below(is_endless ? 300 : 20)));
   call->Cancel();
 }
 

@@ -41,7 +41,7 @@ class Caller {
  private:
   void MakeCall(const Method& method);
   // Half-closes, cancels or leaves it to the deadline.
-  void End(Conversation* call);
+  void End(const Method& method, Conversation* call);
   // The next message of a call; "" if the guard does not let any through.
   std::string NextMessage(const Method& method, int position);
   void Learn(const Method& method, const std::string& answer);

@@ -10,7 +10,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// The services whose strings no node connects to.
+// No node connects to the strings of this service, or to those of the basic API.
 constexpr std::string_view kQueueService = "Holdfast";
 // What may name a node of the run, for it leaves the node where it is.
 constexpr std::array<std::string_view, 2> kHarmless = {"PromoteMember", "TransferLeadership"};
@@ -56,7 +56,7 @@ bool ClusterGuard::TakesApart(const Method& method, const pb::Message& request) 
 }
 
 bool ClusterGuard::Allows(const Method& method, const pb::Message& request) const {
-  if (method.service == kQueueService) return true;
+  if (method.service == kQueueService || method.service == kBasicService) return true;
   return !TakesApart(method, request) &&
          AllStrings(request, [this](const std::string& text) { return IsOurs(text); });
 }

@@ -1,4 +1,4 @@
-// fuzz --binary HOLDFAST --descriptors FILE [--nodes N] [--minutes N] [--rate N] [--seed N] ...
+// fuzz --binary HOLDFAST --descriptors FILE... [--nodes N] [--minutes N] [--seed N] ...
 //
 // Sends valid and mutated calls of every public method to running nodes; tools/fuzz builds and
 // starts it. Exit code 0 when no node ended, 1 when one did or did not serve afterwards, 2 when it
@@ -20,7 +20,8 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
   double minutes = 1;
   CLI::App app("Sends valid and mutated calls of every public method to running nodes.");
   app.add_option("--binary", options.binary, "the holdfast binary")->required();
-  app.add_option("--descriptors", options.descriptors, "v1_descriptor_set.pb")->required();
+  app.add_option("--descriptors", options.descriptors, "the descriptor sets of the APIs")
+      ->required();
   app.add_option("--nodes", options.nodes, "1, or a cluster of as many; default 1")
       ->check(CLI::Range(1, 7));
   app.add_option("--minutes", minutes, "default 1")->check(CLI::PositiveNumber);

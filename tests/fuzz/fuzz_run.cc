@@ -122,7 +122,8 @@ void FuzzRun::Sweep() {
 }
 
 bool FuzzRun::IsOver(absl::Duration elapsed) const {
-  const bool enough = std::min(log_.items_done(), log_.items_refused()) >= options_.items_min;
+  const bool enough = std::min(log_.items_done(), log_.items_refused()) >= options_.items_min &&
+                      log_.takeovers() >= options_.takeovers_min;
   return elapsed >= options_.duration + (enough ? absl::ZeroDuration() : kOvertimeMax);
 }
 
@@ -204,6 +205,7 @@ absl::StatusOr<FuzzReport> FuzzRun::Run() {
   report.calls = log_.calls();
   report.items_done = log_.items_done();
   report.items_refused = log_.items_refused();
+  report.takeovers = log_.takeovers();
   return report;
 }
 
@@ -213,7 +215,7 @@ absl::StatusOr<FuzzReport> RunFuzz(const FuzzOptions& options) {
   // Text that is not UTF-8 is sent on purpose.
   pb::SetLogHandler(nullptr);
   Api api;
-  RETURN_IF_ERROR(api.Load(options.descriptors));
+  for (const std::string& path : options.descriptors) RETURN_IF_ERROR(api.Load(path));
   return FuzzRun(options, &api).Run();
 }
 

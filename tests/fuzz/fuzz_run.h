@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -14,15 +15,16 @@
 namespace holdfast::testing {
 
 struct FuzzOptions {
-  std::string binary;       // holdfast
-  std::string descriptors;  // the API: a FileDescriptorSet with imports and comments
-  std::string directory;    // an empty one, for data and logs
+  std::string binary;                    // holdfast
+  std::vector<std::string> descriptors;  // FileDescriptorSets with imports and comments
+  std::string directory;                 // an empty one, for data and logs
   int nodes = 1;
   int callers = 8;
   double calls_per_second = 50;
   absl::Duration duration = absl::Minutes(1);
   // The run lasts up to two minutes longer, until this many items are done and as many refused.
   uint64_t items_min = 0;
+  uint64_t takeovers_min = 0;  // likewise
   uint64_t seed = 1;  // of all choices; what callers learn from each other depends on timing too
 };
 
@@ -32,6 +34,7 @@ struct FuzzReport {
   uint64_t calls = 0;
   uint64_t items_done = 0;     // jobs, leases and messages
   uint64_t items_refused = 0;  // each with an error of its own
+  uint64_t takeovers = 0;  // basic Reserve calls that were admitted with a previous call and leases
 };
 
 // Prints a line a minute. An error: it could not be run.

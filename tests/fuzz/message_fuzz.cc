@@ -1,6 +1,7 @@
 // Any bytes as each gRPC request that becomes a command, and as a page token. A request that passes
 // the frontend's checks must give a command that every replica can decode.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -9,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
+#include "absl/time/time.h"
 #include "base/check.h"
 #include "proto/holdfast/basic/v1/basic.pb.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
@@ -67,16 +70,51 @@ void CheckSettlement(const BasicSettlement& settlement) {
   CHECK(again.holder == lease.holder && again.ref.job == lease.ref.job);
 }
 
-void FuzzBasicApi(const std::string& bytes) {
+template <class Request>
+void FuzzBasicEnqueue(const std::string& bytes) {
+  Request request;
   std::optional<EnqueueEncoder> encoder;
-  if (basic::v1::EnqueueRequest request;
-      request.ParseFromString(bytes) && EncodeEnqueue(request, 1024, &encoder) == nullptr) {
+  if (request.ParseFromString(bytes) &&
+      EncodeEnqueue(request, {.body_bytes_max = 1024}, &encoder) == nullptr) {
     CHECK(DecodeCommand(std::move(*encoder).Finish()).ok());
   }
+}
+
+void CheckSubscription(const basic::v1::ReserveRequest& request) {
   BasicSubscription subscription;
-  if (basic::v1::ReserveRequest request;
-      request.ParseFromString(bytes) && ToSubscription(request, &subscription) == nullptr) {
-    CHECK(subscription.slots >= 1 && subscription.slots <= kItemsPerCommandMax);
+  if (ToSubscription(request, &subscription) != nullptr) return;
+  CHECK(subscription.slots >= 1 && subscription.slots <= kItemsPerCommandMax);
+  const Holder& previous = subscription.previous;
+  CHECK(previous.none() == request.previous_call().empty());
+  if (previous.none()) return;
+  // A key names only a basic call, and never the holder of its abandoned or reported leases.
+  CHECK(previous.can_be_taken_over() && previous == previous.Original());
+  LeaseRefs leases = subscription.leases;
+  leases.resize(std::min<size_t>(leases.size(), kItemsPerCommandMax));
+  const ReportCommand report = {subscription.queues[0], previous, {leases.begin(), leases.end()}};
+  const AdoptCommand adopt = {leases, previous, LogDuration::Seconds(1)};
+  CHECK(DecodeCommand(EncodeCommand({.request = {}, .body = report})).ok());
+  CHECK(DecodeCommand(EncodeCommand({.request = {}, .body = adopt})).ok());
+}
+
+void FuzzBasicReserve(const std::string& bytes) {
+  basic::v1::ReserveRequest request;
+  if (request.ParseFromString(bytes)) CheckSubscription(request);
+  // The bytes as a key, because few mutations of its text would change only one of its fields.
+  request.Clear();
+  request.add_queues("mail");
+  request.set_previous_call(absl::WebSafeBase64Escape(bytes));
+  CheckSubscription(request);
+}
+
+void FuzzBasicApi(const std::string& bytes) {
+  FuzzBasicEnqueue<basic::v1::EnqueueRequest>(bytes);
+  FuzzBasicEnqueue<basic::v1::EnqueueManyRequest>(bytes);
+  FuzzBasicReserve(bytes);
+  JobWait wait;
+  if (basic::v1::WaitRequest request;
+      request.ParseFromString(bytes) && ToJobWait(request, &wait) == nullptr) {
+    CHECK(wait.job != JobId() && wait.job.value() < kJobIdEnd && wait.wait <= absl::Hours(1));
   }
   BasicSettlement settlement;
   if (basic::v1::DeleteRequest request;

@@ -140,6 +140,10 @@ void MessageMaker::FillPart(Message* part, const Field* field, const Message& wh
   }
   part->Clear();
   Fill(part);
+  // The jobs of an EnqueueMany may name no queue but the request's.
+  if (type == "holdfast.basic.v1.EnqueueRequest" && !Wrong()) {
+    part->GetReflection()->ClearField(part, part->GetDescriptor()->FindFieldByName("queue"));
+  }
 }
 
 void MessageMaker::FillDuration(Message* duration, const FieldGuide& guide) {
@@ -246,8 +250,13 @@ std::string MessageMaker::Text(const Field* field) {
   const bool request_id = topic == "request_id";
   // A new request id for most requests, or nothing would be executed any more.
   if (request_id && prng_.Chance(3, 4)) return absl::StrCat(name_, "-", ++request_ids_);
-  if (prng_.Chance(2, 3)) {
+  // An invented one fails the whole request. One with another digit may get past its parser.
+  const bool is_issued = topic == "call" || topic == "lease" || topic == "job_id";
+  if (is_issued || prng_.Chance(2, 3)) {
     std::optional<std::string> seen = seen_->Text(topic, &prng_);
+    if (is_issued && seen.has_value() && prng_.Chance(1, 8)) {
+      (*seen)[prng_.Below(seen->size())] = static_cast<char>('0' + prng_.Below(10));
+    }
     if (seen.has_value()) return *std::move(seen);
   }
   if (guide.range.has_value() && prng_.Chance(1, 50)) {

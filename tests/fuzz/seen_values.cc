@@ -34,6 +34,8 @@ std::vector<const pb::FieldDescriptor*> SetFields(const pb::Message& message) {
 
 std::string SeenValues::Topic(const pb::FieldDescriptor* field) {
   std::string topic = field->name();
+  if (topic == "previous_call") return "call";
+  if (topic == "id" && field->file()->package() == "holdfast.basic.v1") return "job_id";
   if (topic == "id") {
     return absl::StrCat(absl::AsciiStrToLower(field->containing_type()->name()), "_id");
   }
