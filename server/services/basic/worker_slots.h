@@ -27,7 +27,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "queue/model/command.h"
-#include "queue/model/ended_lease.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 
