@@ -71,6 +71,8 @@ class Call {
   Executor* loop() const { return loop_; }
   // The client's deadline, by the loop's MonotonicMicros. INT64_MAX: it has none.
   int64_t deadline_micros() const { return deadline_micros_; }
+  // True if the unary request was too large, and lacks Method::droppable_field and all after it.
+  bool is_request_cut() const { return is_request_cut_; }
   // The first value of a request header with this lowercase name. "": there is none.
   virtual std::string_view Metadata(std::string_view name) const = 0;
 
@@ -93,6 +95,11 @@ class Call {
   // --- Streams. At most one read and one write may be in flight, and none starts after Finish.
   virtual void StartRead() = 0;
   virtual void StartWrite(std::string encoded) = 0;
+  // Counts `bytes` of output, with the write in flight, against the transport's limit until the
+  // next HoldOutput. Writes then need no further room. False: there is no room, and the earlier
+  // count stays. Asking again and again makes the transport end the calls that do not read.
+  // REQUIRES: called on the call's loop.
+  virtual bool HoldOutput(size_t /*bytes*/) { return true; }
   // Shows a parsed message to the guard. If the result is not OK, the handler must not act on the
   // message. REQUIRES: called from OnRead, for every message of a client's stream.
   virtual grpc::Status Admit(const Message& message, size_t size_bytes) = 0;
@@ -105,6 +112,7 @@ class Call {
   Executor* loop_ = nullptr;
   Observer* observer_ = nullptr;
   bool aborted_by_server_ = false;
+  bool is_request_cut_ = false;
   int64_t deadline_micros_ = INT64_MAX;
 
  private:

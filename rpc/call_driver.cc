@@ -138,6 +138,7 @@ void CallDriver::ReadRequest() {
   wire_->Release();
   if (!status.ok()) return Refuse(std::move(status));
   request_ = request;
+  is_request_cut_ = message.size > table_->MessageBytesMax(*method_);
   if (grpc::Status refusal = Admit(*request, message.size); !refusal.ok())
     return Refuse(std::move(refusal));
   phase_ = Phase::kHandling;

@@ -42,6 +42,8 @@ class Wire {
   // Between Read and Release of a unary call: its parsed request will take this much more memory
   // than its message, until the call is done. False: there is no room for it.
   virtual bool Hold(size_t extra_bytes) = 0;
+  // As Call::HoldOutput.
+  virtual bool HoldOutput(size_t /*bytes*/) { return true; }
   // The wire calls OnWritten when it can take the next message.
   virtual void Write(std::string encoded) = 0;
   // Sends the status after the pending message. `response`: of a unary call, or nullptr.
@@ -82,6 +84,7 @@ class CallDriver final : public Call {
   void Abort(grpc::Status status) override;
   void StartRead() override { Signal(kRead); }
   void StartWrite(std::string encoded) override;
+  bool HoldOutput(size_t bytes) override { return closed_ || wire_->HoldOutput(bytes); }
   grpc::Status Admit(const Message& message, size_t size_bytes) override;
 
  private:

@@ -15,7 +15,7 @@ namespace holdfast::rpc {
 
 enum class ConnectionEnd : uint8_t {
   kOpen,
-  kOrderly,   // the server closed it, or the client did after a GOAWAY of either side
+  kOrderly,   // the server or a proxy closed it, or the client did after a GOAWAY of either side
   kBroken,    // the client closed or reset it without a GOAWAY, as when its process dies
   kTimedOut,  // the client stopped responding or acknowledging
 };

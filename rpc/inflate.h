@@ -15,8 +15,9 @@
 
 namespace holdfast::rpc {
 
-// The part of an oversized message that is kept: enough for the sequence number of its refusal.
-inline constexpr size_t kOversizedHeadBytes = 16;
+// The part of an oversized message that is kept: enough for the sequence number of its refusal, or
+// for the fields before Method::droppable_field.
+inline constexpr size_t kOversizedHeadBytes = 512;
 
 enum class Inflation : uint8_t { kDone, kDamaged, kNoRoom };
 

@@ -91,6 +91,8 @@ class TracedServer final : public Service, public Guard, public Observer {
   explicit TracedServer(Audience audience) : Service("test", audience) {
     Serve("Now", &TracedServer::Now);
     Serve("Later", &TracedServer::Later);
+    Serve("Cut", &TracedServer::Cut);
+    MayDropField(2);
     table.Add(this);
   }
 
@@ -129,6 +131,10 @@ class TracedServer final : public Service, public Guard, public Observer {
     *out = *request;
     call->Finish({});
   }
+  void Cut(Call* call, const BytesValue* request, BytesValue*) {
+    absl::StrAppend(&trace, call->is_request_cut() ? "cut:" : "whole:", request->value(), " ");
+    call->Finish({});
+  }
   void Later(Call* call, const BytesValue*, BytesValue*) { call->Observe(this); }
   void OnCancel() override { trace += "cancel "; }
   void OnDone() override { trace += "done "; }
@@ -150,6 +156,28 @@ class TracedServer final : public Service, public Guard, public Observer {
 
 std::string ExpectedTrace(const std::string& steps, grpc::StatusCode code) {
   return absl::StrCat(steps, " answer:", code, " end:", code, " ");
+}
+
+TEST(LocalCallTest, OnlyTheDroppableFieldMayMakeARequestTooLarge) {
+  const std::string first = "\x0a\x02id";
+  const std::string large = RequestOfSize(2 * kLocalBytesMax).substr(1);  // without its tag
+  const std::string rejected = ExpectedTrace("call", grpc::INVALID_ARGUMENT);
+  const struct {
+    const char* path;
+    std::string request;
+    std::string trace;
+  } cases[] = {
+      {"/test/Cut", first + "\x12\x01x", ExpectedTrace("call message whole:id", grpc::OK)},
+      {"/test/Cut", first + "\x12" + large, ExpectedTrace("call message cut:id", grpc::OK)},
+      {"/test/Cut", first + "\x1a" + large, rejected},
+      {"/test/Cut", "\x12" + large + first, rejected},
+      {"/test/Now", first + "\x12" + large, rejected},
+  };
+  for (const auto& each : cases) {
+    TracedServer server(Audience::kClients);
+    server.Start(each.path, each.request);
+    EXPECT_EQ(server.Run(), each.trace);
+  }
 }
 
 TEST(LocalCallTest, AudienceDecidesWhoIsServed) {

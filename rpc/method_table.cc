@@ -1,15 +1,19 @@
 #include "rpc/method_table.h"
 
+#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/message.h>
+#include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "rpc/inflate.h"
 #include "rpc/message_scan.h"
 
 namespace holdfast::rpc {
@@ -21,6 +25,22 @@ constexpr size_t kUnscannedBytesMax = 128;
 // with "overloaded", and its client would retry forever.
 constexpr size_t kHeldItemBytesMax = 72 << 20;
 constexpr size_t kRequestBudgetBytes = 128 << 20;
+
+// Parses the whole fields in the head of an oversized message. False: there are none, or the head
+// does not end inside the field `number`.
+bool ParseFieldsBefore(int number, std::string_view head, Message* out) {
+  using google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream input(
+      reinterpret_cast<const uint8_t*>(head.data()),
+      static_cast<int>(std::min(head.size(), kOversizedHeadBytes)));
+  int whole_bytes = 0;
+  uint32_t tag = 0;
+  while ((tag = input.ReadTag()) != 0 && WireFormatLite::SkipField(&input, tag)) {
+    whole_bytes = input.CurrentPosition();
+  }
+  return tag == WireFormatLite::MakeTag(number, WireFormatLite::WIRETYPE_LENGTH_DELIMITED) &&
+         whole_bytes > 0 && out->ParseFromArray(head.data(), whole_bytes);
+}
 
 }  // namespace
 
@@ -60,6 +80,10 @@ size_t MethodTable::MessageBytesMax(const Method& method) const {
 grpc::Status MethodTable::Parse(const Method& method, const Received& message, Message* out,
                                 const std::function<bool(size_t)>& hold) const {
   bool fits = message.size <= MessageBytesMax(method);
+  if (!fits && method.droppable_field != 0 &&
+      ParseFieldsBefore(method.droppable_field, message.bytes, out)) {
+    return {};
+  }
   if (fits && message.size > kUnscannedBytesMax) {
     const MessageScan scan = ScanMessage(*out->GetDescriptor(), message.bytes);
     fits = scan.verdict == MessageScan::Verdict::kFits;

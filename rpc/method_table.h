@@ -52,6 +52,7 @@ class MethodTable {
   size_t MessageBytesMax(const Method& method) const;
   // Counts the message's items before it spends memory on them. If `hold` is set, it gets their
   // estimated size first, and false means Options::overloaded. A tiny message skips both steps.
+  // An oversized message is an error, except as Method::droppable_field says.
   grpc::Status Parse(const Method& method, const Received& message, Message* out,
                      const std::function<bool(size_t)>& hold = nullptr) const;
 

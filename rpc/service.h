@@ -41,6 +41,9 @@ struct Method {
   const Message* response = nullptr;
   std::function<void(Call*, const Message*, Message*)> handler;
   bool reuses_responses = false;
+  // If this field makes a request too large, the handler still gets the fields before it. They must
+  // fit into kOversizedHeadBytes. 0: every oversized request is rejected.
+  int droppable_field = 0;
 
   bool is_stream() const { return request == nullptr; }
 };
@@ -70,6 +73,8 @@ class Service {
           (self->*handler)(call, static_cast<const Request*>(in), static_cast<Response*>(out));
         });
   }
+  // Sets Method::droppable_field of the method that was added last.
+  void MayDropField(int number) { methods_.back().droppable_field = number; }
   // `start` must either set an observer or finish the call.
   void ServeStream(std::string_view method, std::function<void(Call*)> start);
 

@@ -20,6 +20,10 @@ static_assert(v1::RESULT_FORMAT_LOST == static_cast<int>(ResultKind::kLost));
 
 ResultView ToResultView(std::string_view bytes) {
   if (bytes.size() <= kResultBytesMax) return {.kind = ResultKind::kBytes, .value = bytes};
+  return OversizedResultView();
+}
+
+ResultView OversizedResultView() {
   static_assert(kResultBytesMax == 256 << 10);
   return {.kind = ResultKind::kLost, .value = "the result is larger than the limit of 256 KiB"};
 }

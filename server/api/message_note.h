@@ -18,6 +18,8 @@ namespace holdfast {
 // A value above the limit is lost, because a result must never fail the job.
 ResultView ToResultView(const v1::WorkResult& result);
 ResultView ToResultView(std::string_view bytes);
+// Stands for a value above the limit.
+ResultView OversizedResultView();
 // Cut to the limit. REQUIRES: `name` is UTF-8.
 std::string_view ToWorkerName(std::string_view name);
 Violation CheckProgress(const v1::JobProgress& progress, ProgressView* out);

@@ -111,6 +111,12 @@ void Stream::Close() {
   handler_->OnClosed();
 }
 
+void Stream::CloseAfterError(int error) {
+  // When the kernel gives up, it reports the last routing error, if there was one.
+  timed_out_ = error == ETIMEDOUT || error == EHOSTUNREACH || error == ENETUNREACH;
+  Close();
+}
+
 void Stream::HalfClose() {
   Linger::Options options = {.sent_bytes = sent_ever_};
   if (tls_ != nullptr) options.last_bytes.swap(tls_->wire);
@@ -145,7 +151,7 @@ void Stream::LimitUnacknowledged(int milliseconds) {
 void Stream::LookForPeer() {
   if (output_.empty()) FreeBuffer(&output_);
   if (tls_ != nullptr && tls_->wire.empty()) FreeBuffer(&tls_->wire);
-  if (!closed() && vanished_.Look(fd_)) Close();
+  if (!closed() && vanished_.Look(fd_)) CloseAfterError(ETIMEDOUT);
 }
 
 std::string Stream::peer() const { return closed() ? "" : PeerOf(fd_); }
@@ -219,7 +225,7 @@ void Stream::Read() {
   const ssize_t count = recv(fd_, loop_->scratch(), loop_->scratch_size(), 0);
   if (count < 0) {
     readable_ = errno == EINTR;
-    if (!IsPassing(errno)) return Close();
+    if (!IsPassing(errno)) return CloseAfterError(errno);
     if (readable_) loop_->AtTurnEnd(this);
     return;
   }
@@ -262,7 +268,7 @@ size_t Stream::SendSome(std::string_view bytes) {
     if (count < 0 && errno == EINTR) continue;
     if (count < 0) {
       writable_ = false;
-      if (!IsPassing(errno)) Close();
+      if (!IsPassing(errno)) CloseAfterError(errno);
       break;
     }
     done += static_cast<size_t>(count);

@@ -83,6 +83,8 @@ class Stream final : private EventLoop::Watcher {
   void Close();
   // Nothing is read or written any more.
   bool closed() const { return fd_ < 0; }
+  // It has closed because the peer stopped acknowledging. Valid from OnClosed on.
+  bool timed_out() const { return timed_out_; }
 
   // Acknowledges at once what was received: a peer that sends the two halves of a request by
   // themselves waits for it (Nagle's algorithm against delayed acknowledgements, RFC 896 and
@@ -128,6 +130,7 @@ class Stream final : private EventLoop::Watcher {
   void CountSent(size_t count);
   // Sends the rest of the TLS wire, if any, and lets the socket linger.
   void HalfClose();
+  void CloseAfterError(int error);
   void DropBuffers();
 
   // These require tls_.
@@ -148,6 +151,7 @@ class Stream final : private EventLoop::Watcher {
   bool stalled_ = false;      // the handler did not take all
   bool input_ended_ = false;
   bool finishing_ = false;
+  bool timed_out_ = false;
   std::string input_;          // not taken
   std::vector<Piece> pieces_;  // go before output_
   size_t pieces_bytes_ = 0;

@@ -48,9 +48,12 @@ class BufferPool {
 
     void Tick() {
       const uint64_t refusals = pool_->refusals_;
-      is_under_pressure_ = std::exchange(refusals_seen_, refusals) != refusals;
+      is_under_pressure_ = std::exchange(refusals_seen_, refusals) != refusals || has_waiter_;
+      has_waiter_ = false;
     }
-    // Whether any connection found the pool full between the last two ticks.
+    // A call of this connection waits for room, which the connection's other calls may hold.
+    void NoteWaiter() { has_waiter_ = true; }
+    // Whether any connection found the pool full between the last two ticks, or this one waited.
     bool is_under_pressure() const { return is_under_pressure_; }
 
    private:
@@ -59,6 +62,7 @@ class BufferPool {
     uint64_t refusals_seen_;
     size_t bytes_ = 0;
     bool is_under_pressure_ = false;
+    bool has_waiter_ = false;
   };
 
   explicit BufferPool(size_t bytes_max, size_t calls_max = SIZE_MAX)

@@ -161,10 +161,23 @@ void Http2Call::FailForRoom() {
 
 // --- Output.
 
+bool Http2Call::CountOutput(size_t message_bytes) {
+  return output_account_->Set(&output_counted_, std::max(message_bytes, output_held_));
+}
+
+bool Http2Call::HoldOutput(size_t bytes) {
+  const size_t before = std::exchange(output_held_, bytes);
+  if (CountOutput(output_.size()) || bytes <= BufferPool::kFreeBytes) return true;
+  output_held_ = before;
+  CountOutput(output_.size());
+  output_account_->NoteWaiter();
+  return false;
+}
+
 void Http2Call::Write(std::string encoded) {
   // A small response always goes out: it may acknowledge a command.
-  if (!output_account_->Set(&output_counted_, encoded.size()) &&
-      encoded.size() > BufferPool::kFreeBytes) {
+  if (!CountOutput(encoded.size()) && encoded.size() > BufferPool::kFreeBytes &&
+      output_held_ == 0) {
     DropOutput();
     // A unary call was executed, so its status must not invite a blind retry.
     return Fail(headers_.method()->is_stream() ? OutOfBuffers()
@@ -204,7 +217,7 @@ size_t Http2Call::TakeOutput(uint8_t* out, size_t room) {
 
 void Http2Call::DropOutput() {
   if (std::exchange(has_output_, false)) std::string().swap(output_);
-  output_account_->Set(&output_counted_, 0);
+  CountOutput(0);
 }
 
 void Http2Call::End(const grpc::Status& status, std::string* response) {
@@ -254,6 +267,7 @@ void Http2Call::Close(rpc::CallDriver::Delivery delivery) {
   closed_ = true;
   if (delivery == rpc::CallDriver::Delivery::kSent || earns_reset_ || IsPastHalfOfTimeout())
     session_->AllowReset();
+  output_held_ = 0;
   DropOutput();
   driver_.OnClosed(delivery);
   session_->Forget(stream_);

@@ -53,6 +53,7 @@ class Http2Call final : private rpc::Wire {
   Input Read(rpc::Received* message) override;
   void Release() override;
   bool Hold(size_t extra_bytes) override;
+  bool HoldOutput(size_t bytes) override;
   void Write(std::string encoded) override;
   void End(const grpc::Status& status, std::string* response) override;
   void Break(const grpc::Status& status) override;
@@ -67,6 +68,8 @@ class Http2Call final : private rpc::Wire {
   void WatchDeadline(int64_t now_micros);
   bool IsPastHalfOfTimeout() const;
   void SubmitStatus(const grpc::Status& status);
+  // False: the count has grown beyond the limit.
+  bool CountOutput(size_t message_bytes);
   void DropOutput();
 
   const std::shared_ptr<Http2Session> session_;
@@ -94,6 +97,7 @@ class Http2Call final : private rpc::Wire {
   std::string output_;
   BufferPool::Account* output_account_;
   size_t output_counted_ = 0;
+  size_t output_held_ = 0;   // by the handler, with output_
   size_t output_taken_ = 0;  // including the prefix
   bool has_output_ = false;
   bool headers_submitted_ = false;

@@ -103,16 +103,21 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   }
 
   void CloseSession() {
-    if (session_ != nullptr) std::exchange(session_, nullptr)->OnClosed();
+    if (session_ == nullptr) return;
+    const bool timed_out = stream_.timed_out() || silent_ticks_ > kHttp2CloseAfterTicks;
+    std::exchange(session_, nullptr)
+        ->OnClosed(timed_out ? rpc::ConnectionEnd::kTimedOut : rpc::ConnectionEnd::kBroken);
   }
 
   size_t OnInput(std::string_view bytes) override {
     if (session_ == nullptr) OpenSession();
     silent_ticks_ = 0;
+    // The stream reads nothing new until we have taken all that it has offered.
+    if (!has_backlog_) session_->OnHeard();
     // The stream also offers its input whenever it has sent its output.
-    if (awaits_turn_) return 0;
-    const size_t taken = session_->ReceiveTurn(bytes);
-    if (taken > 0 && taken < bytes.size()) AwaitTurn();
+    const size_t taken = awaits_turn_ ? 0 : session_->ReceiveTurn(bytes);
+    has_backlog_ = taken < bytes.size();
+    if (taken > 0 && has_backlog_) AwaitTurn();
     return taken;
   }
   void AwaitTurn() {
@@ -147,6 +152,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   const Room room_;
   int silent_ticks_ = 0;
   bool awaits_turn_ = false;
+  bool has_backlog_ = false;
   bool is_busy_ = false;  // at the last tick
   Stream stream_;
   std::shared_ptr<Http2Session> session_;

@@ -3,8 +3,10 @@
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -46,6 +48,23 @@ bool EndsHttp2Stream(const nghttp2_frame& frame) {
          (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
 }
 
+// nginx and HAProxy add no header by default, but no gRPC library has their settings. nginx turns
+// header compression off. HAProxy allows streams from the server, although it forbids pushes.
+bool AreSettingsOfProxy(const nghttp2_settings& settings) {
+  bool forbids_pushes = false;
+  bool allows_streams = false;
+  for (const auto& [id, value] : std::span(settings.iv, settings.niv)) {
+    if (id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE && value == 0) return true;
+    forbids_pushes |= id == NGHTTP2_SETTINGS_ENABLE_PUSH && value == 0;
+    allows_streams |= id == NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS && value > 0;
+  }
+  return forbids_pushes && allows_streams;
+}
+
+bool IsHeaderOfProxy(std::string_view name) {
+  return name.starts_with("x-forwarded-") || name == "forwarded" || name == "via";
+}
+
 }  // namespace
 
 struct Http2Session::Callbacks {
@@ -62,7 +81,9 @@ struct Http2Session::Callbacks {
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name,
                       size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                       void* user) {
-    Http2Call* const call = static_cast<Http2Session*>(user)->Find(frame->hd.stream_id);
+    auto* const self = static_cast<Http2Session*>(user);
+    if (self->calls_ever_ == 1) self->may_close_ |= IsHeaderOfProxy(Http2Text(name, name_size));
+    Http2Call* const call = self->Find(frame->hd.stream_id);
     if (call != nullptr && OpensCall(*frame))
       call->OnHeader(Http2Text(name, name_size), Http2Text(value, value_size));
     return 0;
@@ -85,6 +106,8 @@ struct Http2Session::Callbacks {
     }
     if (frame->hd.type == NGHTTP2_RST_STREAM && --self->resets_left_ < 0)
       self->Fail(NGHTTP2_INTERNAL_ERROR, "too_many_resets");
+    self->may_close_ |= frame->hd.type == NGHTTP2_GOAWAY ||
+                        (frame->hd.type == NGHTTP2_SETTINGS && AreSettingsOfProxy(frame->settings));
     if (frame->hd.type != NGHTTP2_PING) return 0;
     if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
       self->SendFinalGoAway();
@@ -169,9 +192,22 @@ Http2Session::Http2Session(Parts parts)
       {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1}};
   nghttp2_submit_settings(frames_, NGHTTP2_FLAG_NONE, settings, std::size(settings));
   nghttp2_session_set_local_window_size(frames_, NGHTTP2_FLAG_NONE, 0, kHttp2ConnectionWindowBytes);
+  parts_.connection->probe = [this](std::function<void()> heard) { Probe(std::move(heard)); };
 }
 
 Http2Session::~Http2Session() { CHECK(frames_ == nullptr); }
+
+void Http2Session::OnHeard() {
+  parts_.connection->heard_micros = parts_.loop->MonotonicMicros();
+  if (probes_.empty()) return;
+  for (std::function<void()>& heard : std::exchange(probes_, {}))
+    parts_.loop->Post(std::move(heard));
+}
+
+void Http2Session::Probe(std::function<void()> heard) {
+  if (probes_.empty()) Ping();
+  probes_.push_back(std::move(heard));
+}
 
 bool Http2Session::Receive(std::string_view bytes) {
   if (nghttp2_session_get_outbound_queue_size(frames_) > kHttp2QueuedFramesMax) {
@@ -295,7 +331,15 @@ void Http2Session::SubmitGoAway(uint32_t code, std::string_view why) {
   FlushSoon();
 }
 
-void Http2Session::OnClosed() {
+void Http2Session::OnClosed(rpc::ConnectionEnd end) {
+  rpc::Connection& connection = *parts_.connection;
+  const bool was_expected = may_close_ || failed_ || phase_ != Phase::kOpen;
+  connection.end =
+      end == rpc::ConnectionEnd::kBroken && was_expected ? rpc::ConnectionEnd::kOrderly : end;
+  connection.end_micros = parts_.loop->MonotonicMicros();
+  // A handler may keep the connection for longer than the session lives.
+  connection.probe = [](const std::function<void()>&) {};
+  probes_.clear();
   nghttp2_session_del(std::exchange(frames_, nullptr));
   found_ = {};
   for (const auto& [stream, call] : std::exchange(calls_, {}))

@@ -9,9 +9,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "base/executor.h"
@@ -62,6 +64,8 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   ~Http2Session();
 
   // --- For the socket's owner.
+  // New bytes have arrived, whether or not Receive can take them yet.
+  void OnHeard();
   // False: nothing was taken, because the client must read first.
   bool Receive(std::string_view bytes);
   // Receives bytes until about kCallsPerTurn calls have started, and returns their count. The owner
@@ -75,8 +79,8 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   void Ping();
   // Asks the client to start no more calls here. Finishes the socket after the last call.
   void GoAway();
-  // Cancels all calls. Only the destructor may follow.
-  void OnClosed();
+  // Cancels all calls. Only the destructor may follow. `end`: as far as the socket can tell.
+  void OnClosed(rpc::ConnectionEnd end = rpc::ConnectionEnd::kBroken);
 
   // --- For the calls.
   const Parts& parts() const { return parts_; }
@@ -104,6 +108,7 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   enum class Phase : uint8_t { kOpen, kGoAwayAnnounced, kGoAwaySent };
 
   Http2Call* Find(int32_t stream) const;
+  void Probe(std::function<void()> heard);
   void SubmitGoAway(uint32_t code, std::string_view why);
   void SendFinalGoAway();
   // Closes the connection without waiting for its calls.
@@ -115,6 +120,7 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   absl::flat_hash_map<int32_t, std::shared_ptr<Http2Call>> calls_;
   // The last result of Find, which is asked for each header of a call.
   mutable std::pair<int32_t, Http2Call*> found_ = {};
+  std::vector<std::function<void()>> probes_;  // that wait for the client's next bytes
   Phase phase_ = Phase::kOpen;
   uint64_t calls_ever_ = 0;
   int64_t ticked_micros_;
@@ -123,6 +129,8 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   bool flush_posted_ = false;
   bool awaits_socket_ = false;
   bool failed_ = false;
+  // The client has sent a GOAWAY, or it is a proxy. Proxies close idle connections without one.
+  bool may_close_ = false;
 };
 
 }  // namespace holdfast

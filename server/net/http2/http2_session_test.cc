@@ -95,6 +95,8 @@ class EchoService final : public rpc::Service, public rpc::Observer {
     ReuseResponses();
   }
 
+  rpc::Call* held() const { return held_; }
+
   int calls = 0;
   int cancelled = 0;
   int messages = 0;
@@ -191,7 +193,7 @@ struct OpenSession {
     Send(NGHTTP2_CLIENT_MAGIC + Frame(NGHTTP2_SETTINGS, 0, 0, ""));
   }
   ~OpenSession() {
-    Run([this] { session->OnClosed(); });
+    if (connection().end == rpc::ConnectionEnd::kOpen) Run([this] { session->OnClosed(); });
     EXPECT_EQ(session.use_count(), 1);
     for (auto* const account : {&session->accounts().requests, &session->accounts().responses}) {
       size_t held = 0;
@@ -199,6 +201,7 @@ struct OpenSession {
     }
   }
 
+  rpc::Connection& connection() const { return *session->parts().connection; }
   void Run(Task task) {
     loop.Run(std::move(task));
     events.RunUntilIdle();
@@ -530,6 +533,90 @@ TEST(Http2SessionTest, GoAwayServesCallsInFlightAndNoLaterOnes) {
   EXPECT_EQ(open.StatusOf(1), "0");
   EXPECT_EQ(open.service.calls, 1);
   EXPECT_TRUE(open.peer.finished);
+}
+
+TEST(Http2SessionTest, ProbesShareOnePingAndEndAtTheNextBytes) {
+  OpenSession open;
+  int heard = 0;
+  for (int i = 0; i < 2; ++i) open.Run([&] { open.connection().probe([&] { ++heard; }); });
+  open.Tick(3);
+  EXPECT_EQ(open.peer.pings, 1);
+  EXPECT_EQ(heard, 0);
+  open.Run([&] {
+    open.session->OnHeard();
+    EXPECT_EQ(heard, 0) << "it must run in its own task";
+    EXPECT_EQ(open.connection().heard_micros, open.loop.MonotonicMicros());
+  });
+  open.Run([&] { open.session->OnHeard(); });
+  EXPECT_EQ(heard, 2);
+  open.Run([&] { open.connection().probe([&] { ++heard; }); });
+  EXPECT_EQ(open.peer.pings, 2);
+}
+
+TEST(Http2SessionTest, ProbeOutlivesItsSession) {
+  const auto heard = std::make_shared<bool>(false);
+  std::shared_ptr<rpc::Connection> connection;
+  {
+    OpenSession open;
+    connection = open.session->parts().connection;
+    open.Run([&] { connection->probe([heard] { *heard = true; }); });
+  }
+  connection->probe([heard] { *heard = true; });
+  EXPECT_FALSE(*heard);
+  EXPECT_EQ(heard.use_count(), 1);
+}
+
+TEST(Http2SessionTest, OnlyAnUnannouncedCloseOfADirectClientIsBroken) {
+  using End = rpc::ConnectionEnd;
+  const auto settings = [](const std::map<size_t, size_t>& values) {
+    std::string payload;
+    for (const auto& [id, value] : values) payload += BigEndian(id, 2) + BigEndian(value, 4);
+    return Frame(NGHTTP2_SETTINGS, 0, 0, payload);
+  };
+  const std::string goaway = Frame(NGHTTP2_GOAWAY, 0, 0, std::string(8, '\0'));
+  const struct {
+    const char* name;
+    std::string bytes;
+    End of_socket;
+    End end;
+  } cases[] = {
+      {"no settings", Headers(1), End::kBroken, End::kBroken},
+      {"the C core", settings({{2, 0}, {3, 0}, {4, 4'194'303}}), End::kBroken, End::kBroken},
+      {"GOAWAY", goaway, End::kBroken, End::kOrderly},
+      {"GOAWAY, then silence", goaway, End::kTimedOut, End::kTimedOut},
+      {"protocol error", Data(0, "x"), End::kBroken, End::kOrderly},
+      {"nginx", settings({{1, 0}, {2, 0}, {4, INT32_MAX}}), End::kBroken, End::kOrderly},
+      {"HAProxy", settings({{2, 0}, {3, 100}}), End::kBroken, End::kOrderly},
+      {"other proxies", Headers(1, {{"x-forwarded-for", "a"}}), End::kBroken, End::kOrderly},
+  };
+  for (const auto& each : cases) {
+    OpenSession open;
+    open.Send(each.bytes);
+    open.Tick(1);
+    open.Run([&] {
+      open.session->OnClosed(each.of_socket);
+      EXPECT_EQ(open.connection().end_micros, open.loop.MonotonicMicros());
+    });
+    EXPECT_EQ(open.connection().end, each.end) << each.name;
+  }
+}
+
+TEST(Http2SessionTest, HeldOutputCountsUntilTheCallEnds) {
+  constexpr size_t kShare = kSessionPoolBytes / 2;
+  OpenSession open;
+  open.Send(Headers(1, {{":path", "/test/Count"}}));
+  BufferPool::Account& account = open.session->accounts().responses;
+  open.Run([&] {
+    EXPECT_TRUE(open.service.held()->HoldOutput(kShare));
+    EXPECT_FALSE(open.service.held()->HoldOutput(kShare + 1));
+  });
+  EXPECT_EQ(account.bytes(), kShare);
+  open.Tick(1);
+  EXPECT_TRUE(account.is_under_pressure());
+  open.Tick(1);
+  EXPECT_FALSE(account.is_under_pressure());
+  open.Send(CancelFrame(1));
+  EXPECT_EQ(account.bytes(), 0u);
 }
 
 }  // namespace

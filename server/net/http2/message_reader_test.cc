@@ -9,6 +9,7 @@
 
 #include "base/prng.h"
 #include "gtest/gtest.h"
+#include "rpc/inflate.h"
 
 namespace holdfast {
 namespace {
@@ -35,11 +36,14 @@ std::string Deflated(const std::string& text) {
 
 TEST(MessageReaderTest, AnySplitGivesTheSameMessagesAndSkipsAnOversizedOne) {
   const std::string stream = Prefixed(0, "one") + Prefixed(0, "") +
-                             Prefixed(0, std::string(300, 'x')) + Prefixed(1, Deflated("zip")) +
-                             Prefixed(1, Deflated(std::string(300, 'z'))) + Prefixed(0, "last");
-  const std::vector<std::string> expected = {
-      "3:one", "0:", "300:" + std::string(16, 'x'), "3:zip", "300:" + std::string(16, 'z'),
-      "4:last"};
+                             Prefixed(0, std::string(600, 'x')) + Prefixed(1, Deflated("zip")) +
+                             Prefixed(1, Deflated(std::string(600, 'z'))) + Prefixed(0, "last");
+  const std::vector<std::string> expected = {"3:one",
+                                             "0:",
+                                             "600:" + std::string(rpc::kOversizedHeadBytes, 'x'),
+                                             "3:zip",
+                                             "600:" + std::string(rpc::kOversizedHeadBytes, 'z'),
+                                             "4:last"};
   for (size_t piece = 1; piece <= stream.size(); ++piece) {
     MessageReader reader;
     reader.AllowCompression();
@@ -80,7 +84,7 @@ TEST(MessageReaderTest, CompressedMessagesAreChecked) {
     reader.Append(each.bytes);
     rpc::Received message;
     EXPECT_EQ(reader.Peek(kReaderBytesMax, AlwaysRoom, &message), each.result) << each.name;
-    EXPECT_LE(reader.held_bytes(), each.bytes.size() + kReaderBytesMax + 1) << each.name;
+    EXPECT_LE(reader.held_bytes(), each.bytes.size() + rpc::kOversizedHeadBytes) << each.name;
   }
 }
 
@@ -94,7 +98,7 @@ TEST(MessageReaderTest, MessageFarOverTheLimitHasItsHeadButNoExactSize) {
     reader.Append(Prefixed(1, Deflated(text)) + Prefixed(0, "next"));
     rpc::Received message;
     ASSERT_EQ(reader.Peek(kReaderBytesMax, AlwaysRoom, &message), ReaderResult::kMessage);
-    EXPECT_EQ(message.bytes, text.substr(0, 16));
+    EXPECT_EQ(message.bytes, text.substr(0, rpc::kOversizedHeadBytes));
     EXPECT_GT(message.size, kReaderBytesMax);
     EXPECT_FALSE(message.is_size_exact);
     reader.Pop();

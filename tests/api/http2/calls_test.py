@@ -82,7 +82,7 @@ class CallsTest(WireTest):
             self.assertEqual(self.wire.call(CHECK, framed(b""), fields).fields[":status"], status)
 
     def test_an_oversized_message_is_refused_before_it_has_arrived(self) -> None:
-        reply = self.wire.reply(self.wire.open(ENQUEUE, prefix(2**32 - 1) + bytes(100)))
+        reply = self.wire.reply(self.wire.open(ENQUEUE, prefix(2**32 - 1) + bytes(1000)))
         self.assertIn("has 4294967295 bytes, more than 16842752", reply.text)
         self.wire.until(lambda: reply.reset == h2.NO_ERROR)
 

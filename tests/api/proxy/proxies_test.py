@@ -13,6 +13,7 @@ import queue
 import re
 import signal
 import sys
+import time
 import unittest
 from collections.abc import Callable
 from typing import Any
@@ -108,6 +109,21 @@ class Nginx(Case):
         call.cancel()
         post.close()
         wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 0)
+
+    def test_closed_idle_connection_is_not_the_death_of_a_basic_worker(self) -> None:
+        # Proxies close idle connections without a GOAWAY, as they do when they are killed.
+        self.proxy.call("Enqueue", queue=self.queue, jobs=[{}])
+        reserve = CLUSTER.channel(self.proxy.grpc).unary_stream(
+            "/holdfast.basic.v1.JobQueue/Reserve")
+        with self.assertRaisesRegex(grpc.RpcError, "almost reached its deadline"):
+            list(reserve(b"\n%c%s" % (len(self.queue), self.queue.encode()), 6))
+        time.sleep(2)  # The node ignores a connection that closes right after its call.
+        self.proxy.kill()
+        time.sleep(5)
+        direct = v1.HoldfastStub(CLUSTER.channel(CLUSTER.nodes[0].address))
+        request = v1.ListJobsRequest(queue=self.queue, state=v1.JOB_STATE_RESERVED)
+        (job,) = direct.ListJobs(request, timeout=PATIENCE_S).jobs
+        self.assertGreater(job.lease_remaining.seconds, 3000)
 
     def test_dead_client_takes_no_job(self) -> None:
         # Unlike a cancelled call, a killed process only closes its connection.
