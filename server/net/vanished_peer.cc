@@ -5,13 +5,15 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+
 namespace holdfast {
 namespace {
 
+constexpr int kSilentSecondsMax = 50;
 constexpr int kIdleSeconds = 20;
-constexpr int kSecondsBetweenQuestions = 10;
-constexpr int kQuestions = 3;
-constexpr int kSilentLooksMax = 3;
+constexpr int kSecondsBetweenQuestions = 5;
+constexpr int kQuestions = (kSilentSecondsMax - kIdleSeconds) / kSecondsBetweenQuestions;
 
 }  // namespace
 
@@ -30,16 +32,17 @@ bool VanishedPeer::Look(int fd) {
   unacknowledged_ = ioctl(fd, TIOCOUTQ, &bytes) == 0 && bytes > 0;
   tcp_info info = {};
   socklen_t size = sizeof(info);
-  if (!unacknowledged_ || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
-    silent_looks_ = 0;
-    return false;
-  }
-  // A peer that is there acknowledges data. One whose buffers are full is not sent any, but probed
-  // from time to time, and answers: one probe may be on its way at any moment.
-  const bool silent = (info.tcpi_unacked > 0 || info.tcpi_probes > 1) &&
-                      int64_t{info.tcpi_last_ack_recv} * 1000 >= kLookEveryMicros;
-  silent_looks_ = silent ? static_cast<uint8_t>(silent_looks_ + 1) : 0;
-  return silent_looks_ >= kSilentLooksMax;
+  return unacknowledged_ && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         IsGone(info);
+}
+
+bool VanishedPeer::IsGone(const tcp_info& info) {
+  // A peer whose buffers are full gets no data, but a probe up to every two minutes. It responds to
+  // those, though one may be in flight at any moment.
+  const bool is_overdue = info.tcpi_retransmits > 0 || info.tcpi_probes > 1;
+  // Data that acknowledges nothing new does not always count as an acknowledgement.
+  const uint32_t silent_ms = std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv);
+  return is_overdue && silent_ms >= uint32_t{kSilentSecondsMax} * 1000;
 }
 
 }  // namespace holdfast

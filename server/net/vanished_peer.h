@@ -2,8 +2,14 @@
 // the network is cut, or a NAT has forgotten the connection. Without it the system needs two hours
 // on an idle connection, and a quarter of an hour when data is on its way.
 //
-//   idle                  the kernel asks after 20 s, and gives up after 3 more questions: 50 s
-//   data on its way       Look() gives up when nothing was acknowledged for 30 s
+// A peer is gone once it has acknowledged nothing for 50 s:
+//
+//   idle                  the kernel asks after 20 s, and then every 5 s
+//   data on its way       the next Look() gives up, so after 50 to 60 s
+//
+// So these rules tolerate an outage of about 25 s. The limit is twice that, because the last
+// acknowledgement may precede the outage by 20 s, and TCP doubles its pause after each
+// retransmission: on a fast network, it sends again after about 13, 26 and 52 s.
 //
 // TCP_USER_TIMEOUT would do the second, but it also ends the connection of a client that is there
 // and merely does not read for that long, as one that has reserved many jobs ahead.
@@ -14,6 +20,8 @@
 #define HOLDFAST_SERVER_NET_VANISHED_PEER_H_
 
 #include <cstdint>
+
+struct tcp_info;
 
 namespace holdfast {
 
@@ -28,10 +36,11 @@ class VanishedPeer {
   void OnSent() { unacknowledged_ = true; }
   // True if the peer has vanished. To be called every kLookEveryMicros.
   bool Look(int fd);
+  // The verdict of Look on a socket with unacknowledged data.
+  static bool IsGone(const tcp_info& info);
 
  private:
   bool unacknowledged_ = false;  // perhaps
-  uint8_t silent_looks_ = 0;     // one after the other
 };
 
 }  // namespace holdfast

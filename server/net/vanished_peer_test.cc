@@ -1,4 +1,4 @@
-// What can be seen without a network that fails; tests/compat/conformance has one.
+// What can be seen without a network that fails. tests/api/basic/outage_test.py has one.
 
 #include "server/net/vanished_peer.h"
 
@@ -6,6 +6,8 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include <cstdint>
 
 #include "base/check.h"
 #include "gtest/gtest.h"
@@ -28,9 +30,36 @@ TEST(VanishedPeer, AnIdlePeerIsAskedSoThatAMinuteIsEnough) {
   const int interval = Option(fd, IPPROTO_TCP, TCP_KEEPINTVL);
   const int questions = Option(fd, IPPROTO_TCP, TCP_KEEPCNT);
   EXPECT_LT(idle + interval * questions, 60);
+  // An outage of 25 s cannot swallow all questions.
+  EXPECT_GE(interval * (questions - 1), 25);
   // It would end the connection of a client that does not read for a while.
   EXPECT_EQ(Option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT), 0);
   close(fd);
+}
+
+TEST(VanishedPeer, OnlyFiftySecondsOfSilenceCount) {
+  const struct {
+    const char* name;
+    uint8_t retransmits;
+    uint8_t probes;
+    uint32_t since_ack_ms;
+    uint32_t since_data_ms;
+    bool is_gone;
+  } cases[] = {
+      {"between retransmissions after a short outage", 6, 0, 41'000, 41'000, false},
+      {"silent for long enough", 7, 0, 50'000, 90'000, true},
+      {"it still sends data", 1, 0, 90'000, 1000, false},
+      {"it does not read, and a probe is in flight", 0, 1, 120'000, 600'000, false},
+      {"it ignores the probes", 0, 2, 120'000, 600'000, true},
+  };
+  for (const auto& each : cases) {
+    tcp_info info = {};
+    info.tcpi_retransmits = each.retransmits;
+    info.tcpi_probes = each.probes;
+    info.tcpi_last_ack_recv = each.since_ack_ms;
+    info.tcpi_last_data_recv = each.since_data_ms;
+    EXPECT_EQ(VanishedPeer::IsGone(info), each.is_gone) << each.name;
+  }
 }
 
 }  // namespace
