@@ -52,6 +52,16 @@ Rule RuleOfRequest(Rule rule, const rpc::Message& request) {
   return rule;
 }
 
+// A program of the basic API exits after UNAUTHENTICATED, although it may have a newer token than
+// its open call. The libraries of the full API know that, and fetch one.
+Failure EndOfOpenCall(const GuardedCall& call, const Failure& why) {
+  if (why.answer != &AnswerFor(Trouble::kNotAuthenticated) || call.caller->is_revoked() ||
+      !call.rule->action.starts_with("/holdfast.basic.")) {
+    return why;
+  }
+  return FailureOf(absl::UnavailableError(why.message + " Call again with current credentials."));
+}
+
 }  // namespace
 
 bool WasEndedByGuard(const rpc::Call& call) {
@@ -146,7 +156,7 @@ std::optional<Failure> CallGuard::Confine(rpc::Call* call, const Rule& rule,
     state->watch = gatekeeper_->WatchLogin(login, rule.action,
                                            [call, guarded = state.get()](const Failure& why) {
                                              guarded->was_ended = true;
-                                             call->Abort(why.ToGrpc());
+                                             call->Abort(EndOfOpenCall(*guarded, why).ToGrpc());
                                            });
   }
   call->set_guard_state(std::shared_ptr<CallAccess>(std::move(state)));
