@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 
 #include "absl/time/time.h"
+#include "queue/model/command.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
@@ -65,7 +67,19 @@ void Answers::Deliver(ExecuteResult&& result, ExecuteDone done) {
 
 void Answers::DeliverCold() {
   if (cold_.empty()) return;
-  std::vector<ColdAnswer> answers = std::exchange(cold_, {});
+  std::vector<ColdAnswer> together;
+  uint64_t bytes = 0;
+  for (ColdAnswer& answer : std::exchange(cold_, {})) {
+    for (const Grant& grant : answer.result.outcome.grants) bytes += grant.job.payload_size_bytes;
+    together.push_back(std::move(answer));
+    if (bytes < kReserveBytesMax) continue;
+    ReadAndDeliver(std::exchange(together, {}));
+    bytes = 0;
+  }
+  if (!together.empty()) ReadAndDeliver(std::move(together));
+}
+
+void Answers::ReadAndDeliver(std::vector<ColdAnswer> answers) {
   WantedPayloads wanted;
   for (ColdAnswer& answer : answers) {
     for (size_t i = 0; i < answer.result.payloads.size(); ++i) {

@@ -3,7 +3,7 @@
 //
 // Most payloads are in memory, and their answers go out at once. The others wait until the whole
 // entry is answered and are then read together, because jobs that are handed out together are
-// stored together.
+// stored together. Large answers are read in turn, so that they need not all fit into memory.
 //
 // Thread-safety: loop-bound with its shard; `done` may also be called on a reader's thread.
 // Ownership: all pointers outlive it.
@@ -42,6 +42,8 @@ class Answers {
     ExecuteResult result;
     ExecuteDone done;
   };
+
+  void ReadAndDeliver(std::vector<ColdAnswer> answers);
 
   const Executor* const executor_;
   const Machine* const machine_;
