@@ -11,6 +11,12 @@
 
 namespace holdfast {
 
+size_t JobOutbox::bytes() const {
+  size_t bytes = writing_bytes_;
+  for (const Waiting& each : waiting_) bytes += each.payload.bytes.size();
+  return bytes;
+}
+
 void JobOutbox::Add(ExecuteResult&& reserved, MonotonicTime now) {
   CHECK(empty());
   std::vector<Grant>& grants = reserved.outcome.grants;
@@ -65,6 +71,7 @@ absl::StatusOr<std::string> JobOutbox::TakeResponse(size_t jobs, std::string_vie
 
 void JobOutbox::Written(MonotonicTime now) {
   for (const LeaseRef& lease : writing_.leases()) slots_->Sent(lease, now);
+  writing_bytes_ = 0;
   writing_.MarkDelivered();
 }
 

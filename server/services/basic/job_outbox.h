@@ -34,6 +34,8 @@ class JobOutbox {
 
   // True if no job waits for a write.
   bool empty() const { return waiting_.empty(); }
+  // Of the waiting jobs and the response that is being written.
+  size_t bytes() const;
   // REQUIRES: it is empty.
   void Add(ExecuteResult&& reserved, MonotonicTime now);
   // Forgets a waiting job whose lease has ended.

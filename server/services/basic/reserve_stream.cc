@@ -24,6 +24,7 @@ constexpr absl::Duration kBasicHeartbeat = absl::Seconds(15);
 constexpr absl::Duration kBasicDeadlineMargin = absl::Seconds(2);
 constexpr absl::Duration kBasicReserveWait = absl::Hours(1);
 constexpr absl::Duration kBasicReservePause = absl::Milliseconds(10);
+constexpr absl::Duration kBasicRoomPause = absl::Milliseconds(250);
 // After this silence, a worker must respond to a ping before its next job. Proxies limit pings.
 constexpr int64_t kBasicSilenceMicros = 10'000'000;
 // How long a job waits for that response, or for the settlement that frees its slot.
@@ -153,6 +154,7 @@ void ReserveStream::Advance() {
       keeper_.next_due() == kNever) {
     return Close();
   }
+  if (call_ != nullptr) call_->HoldOutput(outbox_.bytes());
   Publish(slots_.taken(), now);
   tasks_.WakeAt(NextWake(), now);
 }
@@ -224,6 +226,11 @@ void ReserveStream::Reserve() {
       !outbox_.empty() || slots_.soon_free() == 0) {
     return;
   }
+  if (lacking_bytes_ > 0 && !call_->HoldOutput(lacking_bytes_)) {
+    reserve_at_ = MonotonicTime::Now() + kBasicRoomPause;
+    return;
+  }
+  lacking_bytes_ = 0;
   const auto reserved = [this](ExecuteResult&& result) { Reserved(std::move(result)); };
   reserving_ = callers_engine_->Reserve({.queues = queues_,
                                          .max = static_cast<uint32_t>(slots_.soon_free()),
@@ -241,7 +248,9 @@ void ReserveStream::Reserved(ExecuteResult&& result) {
   const absl::Status& status = result.status;
   if (!result.outcome.grants.empty()) {
     outbox_.Add(std::move(result), now);
-    if (has_ended()) outbox_.GiveBackWaiting();
+    if (!has_ended() && call_->HoldOutput(outbox_.bytes())) return;
+    lacking_bytes_ = outbox_.bytes();
+    outbox_.GiveBackWaiting();
   } else if (!status.ok() && !absl::IsResourceExhausted(status) && status != LeasesEndedError()) {
     End(Phase::kExtending, BasicStatusOf(status));
   } else if (status.ok() && result.outcome.code == OutcomeCode::kHolderGone) {

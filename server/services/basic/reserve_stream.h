@@ -9,7 +9,8 @@
 // a stopping node waits for the last extensions. In kWatching, it stays for as long as the worker
 // has jobs, to notice the end of its connection.
 //
-// Bounds: one reserve and one write at a time.
+// Bounds: one reserve and one write at a time. Unsent jobs count against the transport's limit on
+// responses. At that limit, they go back, and the call waits for room.
 // Thread-safety: loop-bound, except for the methods of LastingCall. Ownership: it deletes itself.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BASIC_RESERVE_STREAM_H_
@@ -110,6 +111,7 @@ class ReserveStream final : private rpc::Observer, private LastingCall, private 
 
   std::optional<ReserveId> reserving_;
   Writing writing_ = Writing::kIdle;
+  size_t lacking_bytes_ = 0;  // the room that the last jobs did not find
 
   MonotonicTime reserve_at_;           // no reserve before this
   MonotonicTime write_at_;             // the next response, even without jobs
