@@ -2,21 +2,26 @@
 
 import collections
 import contextlib
+import functools
+import itertools
 import os
 import re
 import signal
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+import grpc
+
+from tests.api.contract.stubs import v1
 from tests.clients.basic.builds import Example
 from tests.harness.process import Process
-from tests.harness.wait import wait_until
+from tests.harness.wait import PATIENCE_S, wait_until
 
 # These JVMs end before the optimizing compiler pays off.
 _RUNTIMES = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
              "PHP_INI_SCAN_DIR": ":vendor"}
-# The JVM's code after SIGTERM, and the signal itself for an idle PHP or Ruby worker.
-_OTHER_CLEAN_ENDS = {"java": 128 + signal.SIGTERM, "php": -signal.SIGTERM, "ruby": -signal.SIGTERM}
+# The JVM's code after SIGTERM.
+_OTHER_CLEAN_ENDS = {"java": 128 + signal.SIGTERM}
 
 
 class Program(Process):
@@ -30,7 +35,16 @@ class Program(Process):
         return re.findall(rf"(?m)^{event} (\d+)\n", self.output())
 
     def fail_overs(self) -> int:
-        return self.output().count("trying the next node")
+        """The errors that gRPC's own retries have not hidden."""
+        return self.output().count("trying again after")
+
+    def was_late(self) -> bool:
+        return re.search("too late:|rejected:", self.output()) is not None
+
+    def most_at_once(self) -> int:
+        """The most handlers that have run at the same time. Requires that none has failed."""
+        events = re.findall(r"(?m)^(started|finished) \d+\n", self.output())
+        return max(itertools.accumulate(1 if event == "started" else -1 for event in events))
 
     def await_started(self, job: str) -> None:
         self.wait_until(lambda: job in self.jobs("started"), f"job {job} to start")
@@ -51,7 +65,15 @@ class Queue(contextlib.ExitStack):
         self.environment = dict(environment)
         self.producers: list[Program] = []
         self.workers: list[Program] = []
+        self.enqueued: list[str] = []
         ask("queue", "set", self.name, *options)
+
+    @functools.cached_property
+    def stub(self) -> Any:
+        """The full API at any node. Requires a cluster without TLS and tokens."""
+        options = [("grpc.lb_policy_name", "round_robin"), ("grpc.max_reconnect_backoff_ms", 500)]
+        channel = grpc.insecure_channel("ipv4:" + self.environment["QUEUE_NODES"], options)
+        return v1.HoldfastStub(self.enter_context(channel))
 
     def start_producer(self, *bodies: object, **variables: str) -> Program:
         self.producers.append(self._start([*self.example.producer, self.name, *bodies], variables))
@@ -68,6 +90,15 @@ class Queue(contextlib.ExitStack):
         assert len(producer.jobs("added")) == len(bodies), producer.output()
         return producer.jobs("added")
 
+    def enqueue(self, *bodies: object, **fields: Any) -> list[str]:
+        """Like add(), but in one call of the full API, which is much quicker."""
+        jobs = [{"body": str(body).encode(), **fields} for body in bodies]
+        response = self.stub.Enqueue(v1.EnqueueRequest(queue=self.name, jobs=jobs),
+                                     timeout=PATIENCE_S, wait_for_ready=True)
+        added = [str(result.job_id) for result in response.results]
+        self.enqueued += added
+        return added
+
     def await_exit(self, worker: Program, **options: Any) -> None:
         """Waits for the clean end of a worker that has received SIGTERM."""
         code = worker.wait(**options)
@@ -78,6 +109,47 @@ class Queue(contextlib.ExitStack):
 
     def job(self, job: str) -> dict[str, Any]:
         return dict(self.ask("jobs", "show", job))
+
+    def list_jobs(self, state: int) -> list[Any]:
+        request, jobs = v1.ListJobsRequest(queue=self.name, state=state, page_size=1000), []
+        while True:
+            page = self.stub.ListJobs(request, timeout=PATIENCE_S, wait_for_ready=True)
+            jobs += page.jobs
+            request.page_token = page.next_page_token
+            if not request.page_token:
+                return jobs
+
+    def reserved(self) -> set[str]:
+        return {str(job.id) for job in self.list_jobs(v1.JOB_STATE_RESERVED)}
+
+    def printed(self, event: str) -> collections.Counter[str]:
+        """How often the programs have printed each id after "added", "started" or "finished"."""
+        programs = self.producers + self.workers
+        return collections.Counter(job for program in programs for job in program.jobs(event))
+
+    def await_node(self) -> int:
+        """Waits until the queue has exactly one open call, and returns the id of its node."""
+        def find() -> int | None:
+            nodes = [worker["node_id"] for worker in self.ask("workers", self.name)
+                     if worker["state"] == "active" and not worker.get("lacks_call")]
+            return nodes[0] if len(nodes) == 1 else None
+
+        return int(self._await(find, pause_s=0.25))
+
+    def start_worker_at(self, node_id: int) -> Program:
+        """Starts the only worker of an empty queue again, until gRPC has chosen this node."""
+        for _ in range(50):
+            worker = self.start_worker()
+            if self.await_node() == node_id:
+                return worker
+            self.workers.pop().kill()
+            self._await(lambda: all(worker["state"] != "active"
+                                    for worker in self.ask("workers", self.name)))
+        raise AssertionError(f"{self.name} never chose node {node_id}")
+
+    def await_extension(self, job: str) -> None:
+        """Waits until the node has extended the job's lease to the longest run time."""
+        self._await(lambda: "m" in self.job(job)["lease_remaining"].removesuffix("ms"), pause_s=0.5)
 
     def await_started(self, job: str) -> Program:
         """Returns the first worker that has started the job."""
@@ -93,8 +165,8 @@ class Queue(contextlib.ExitStack):
 
     def check_none_lost(self, buried: Sequence[str] = ()) -> None:
         """Waits until each added job has run to its end and is deleted. None was added twice."""
-        added = set(_printed(self.producers, "added")) - set(buried)
-        self._await(lambda: added <= set(_printed(self.workers, "finished")), pause_s=0.25)
+        added = {*self.printed("added"), *self.enqueued} - set(buried)
+        self._await(lambda: added <= set(self.printed("finished")), pause_s=0.25)
         self.await_counts(ready=0, delayed=0, reserved=0)
         counts = self.counts()
         found = counts["total_enqueued"], counts["total_deleted"], counts["buried"]
@@ -102,9 +174,10 @@ class Queue(contextlib.ExitStack):
 
     def check_each_ran_once(self) -> None:
         self.check_none_lost()
-        starts = _printed(self.workers, "started")
-        assert starts == _printed(self.producers, "added"), self._report(starts.most_common(3))
-        assert not any("too late" in worker.output() for worker in self.workers), self._report("")
+        starts, added = self.printed("started"), self.printed("added")
+        added.update(self.enqueued)
+        assert starts == added, self._report(starts.most_common(3))
+        assert not any(map(Program.was_late, self.workers)), self._report("a call was rejected")
 
     def _await(self, condition: Callable[[], Any], what: Callable[[], str] = str,
                pause_s: float = 0.05) -> Any:
@@ -114,14 +187,11 @@ class Queue(contextlib.ExitStack):
             raise AssertionError(self._report(f"{error} {what()}")) from None
 
     def _report(self, problem: object) -> str:
-        logs = "".join(f"\n--- a worker:\n{worker.log_tail()[-1500:]}" for worker in self.workers)
+        logs = "".join(f"\n--- a worker:\n{worker.log_tail()[-1500:]}"
+                       for worker in self.workers[-5:])
         return f"{self.name}: {problem}{logs}"
 
     def _start(self, command: Sequence[object], variables: Mapping[str, str]) -> Program:
         assert not {"QUEUE_CA", "QUEUE_TOKEN"} & set(os.environ), "unset QUEUE_CA and QUEUE_TOKEN"
         environment = {**_RUNTIMES, **self.environment, **variables}
         return self.enter_context(Program(command, env=environment, cwd=self.example.folder))
-
-
-def _printed(programs: Sequence[Program], event: str) -> collections.Counter[str]:
-    return collections.Counter(job for program in programs for job in program.jobs(event))

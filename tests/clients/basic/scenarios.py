@@ -1,46 +1,37 @@
-"""What the examples must survive. Each test has one cluster, and runs all languages at once."""
+"""What the examples must survive, in all languages."""
 
-import concurrent.futures
+import collections
 import contextlib
 import os
 import signal
-import unittest
-from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+import time
+from collections.abc import Sequence
 
-import grpc
-
-from tests.api.contract.stubs import v1
 from tests.api.proxy.proxied_cluster import ProxiedCluster, Proxy
-from tests.clients.basic import builds
+from tests.clients.basic import builds, lab
+from tests.clients.basic.lab import BACKOFF_S, LEASE_S, LONG_S, SLACK_S, Lab, each
 from tests.clients.basic.queues import Program, Queue
 from tests.clients.faulty_proxy import FAULTS, FaultyProxy
-from tests.harness.cluster import Cluster
+from tests.harness import ports
 from tests.harness.node import Node
 from tests.harness.process import run
 from tests.harness.regions import Regions
-from tests.harness.wait import PATIENCE_S
 
-# `run` sets these.
-HOLDFAST = ""
-EXAMPLES: list[builds.Example] = []
-
-# A node has half of the lease to extend it, which must be enough on a busy machine.
-LEASE_S = 3
-LONG_S = 3 * LEASE_S
-BACKOFF_S = 1
-# For a hand-out and a line of output on a busy machine.
-SLACK_S = 4
+# An idle PHP worker sees a signal only at the node's next response.
+IDLE_STOP_S = {"php": 15}
 
 
-def each(queues: Iterable[Queue], step: Callable[[Queue], Any]) -> list[Any]:
-    """Runs a step for all queues at once. Returns the results, or reports every failure."""
-    with concurrent.futures.ThreadPoolExecutor(len(EXAMPLES)) as pool:
-        futures = {queue.name: pool.submit(step, queue) for queue in queues}
-    errors = {name: error for name, future in futures.items() if (error := future.exception())}
-    if errors:
-        raise ExceptionGroup(f"failed in {', '.join(errors)}", list(errors.values()))
-    return [future.result() for future in futures.values()]
+class HealthyProxy(FaultyProxy):
+    """Lets health checks pass, because gRPC would otherwise send no call to meet a fault."""
+
+    def __init__(self, node: str) -> None:
+        self.faults_met: collections.Counter[str] = collections.Counter()
+        super().__init__(node)
+
+    def next_fault(self, method: str) -> str | None:
+        fault = None if method == "Watch" else super().next_fault(method)
+        self.faults_met[method] += fault is not None
+        return fault
 
 
 def start_together(queues: Sequence[Queue], *bodies: object) -> None:
@@ -54,29 +45,14 @@ def start_together(queues: Sequence[Queue], *bodies: object) -> None:
     each(queues, lambda queue: queue.await_started(first[queue]))
 
 
-def await_extension(queue: Queue, worker: Program, job: str) -> None:
-    """Waits until the node has extended the job's lease to the longest run time."""
-    worker.wait_until(lambda: "m" in queue.job(job)["lease_remaining"].removesuffix("ms"),
-                      f"the extension of job {job}", pause_s=0.5)
-
-
-class Examples(unittest.TestCase):
-    def queues(self, nodes: Sequence[Node], *options: object, lease_s: int = LEASE_S,
-               examples: Sequence[builds.Example] = EXAMPLES, **variables: str) -> list[Queue]:
-        """A queue for each language. Its programs start at the first node."""
-        def ask(*arguments: object) -> Any:
-            # The tests harm the first node, so ask the others.
-            endpoints = ",".join(node.address for node in nodes[:0:-1])
-            return nodes[0].ask(*arguments, "--endpoint", endpoints, "--timeout", PATIENCE_S)
-
-        environment = {"QUEUE_NODES": ",".join(node.address for node in nodes), **variables}
-        options = ("--default-lease", f"{lease_s}s", "--backoff-min", f"{BACKOFF_S}s",
-                   "--backoff-multiplier", 100, *options)
-        return [self.enterContext(Queue(example, ask, environment, *options))
-                for example in examples]
-
-    def nodes(self) -> list[Node]:
-        return self.enterContext(Cluster(HOLDFAST, shards=3)).nodes
+class Examples(Lab):
+    def test_whole_worker_has_few_lines(self) -> None:
+        # Comments count, and so does every source file that is not the producer. Blank lines don't.
+        for language, suffix, lines_max in (("python", ".py", 70), ("go", ".go", 130)):
+            texts = [path.read_text() for path in builds.sources(language) if path.suffix == suffix
+                     and "producer" not in str(path.relative_to(builds.SOURCES))]
+            lines = [line for text in texts for line in text.splitlines() if line.strip()]
+            self.assertIn(len(lines), range(1, lines_max + 1), language)
 
     def test_each_job_runs_once_without_faults(self) -> None:
         def step(queue: Queue) -> None:
@@ -98,7 +74,7 @@ class Examples(unittest.TestCase):
 
     def test_no_job_is_lost_with_a_killed_node(self) -> None:
         def begin(queue: Queue) -> None:
-            queue.start_worker()
+            queue.start_worker_at(1)
             queue.start_worker()
             # The producer pauses until the kill, so that it is still adding jobs then.
             producer = queue.start_producer(*[0] * 200)
@@ -123,17 +99,17 @@ class Examples(unittest.TestCase):
     def test_all_programs_leave_a_frozen_node(self) -> None:
         def begin(queue: Queue) -> None:
             # gRPC's C core stops pinging after 20 s without data, unless an option prevents it.
-            first, second = queue.start_worker(), queue.start_worker()
+            worker = queue.start_worker_at(1)
             queue.add(35)
             queue.check_each_ran_once()
-            self.assertEqual(first.fail_overs() + second.fail_overs(), 0)
+            self.assertEqual(worker.fail_overs(), 0)
 
         def end(queue: Queue) -> None:
+            [first] = queue.workers
             # These connect only after the freeze.
-            queue.start_worker()
-            queue.add(0, 0)
-            for worker in queue.workers:
-                worker.wait_until(worker.fail_overs, "a worker to leave", timeout_s=60)
+            second = queue.start_worker()
+            second.await_started(queue.add(1, 0, 0)[0])
+            first.wait_until(first.fail_overs, "the worker to leave", timeout_s=60)
             queue.check_none_lost()
 
         nodes = self.nodes()
@@ -145,7 +121,7 @@ class Examples(unittest.TestCase):
 
     def test_workers_leave_a_node_without_a_quorum(self) -> None:
         def begin(queue: Queue) -> None:
-            queue.start_worker()
+            queue.start_worker_at(1)
             queue.add(0)
             queue.check_each_ran_once()
 
@@ -153,8 +129,8 @@ class Examples(unittest.TestCase):
             queue.add(0, 0)
             queue.check_none_lost()
 
-        regions = self.enterContext(Regions(HOLDFAST, ("west", "east", "east"), round_trip_s=0,
-                                            shards=3))
+        regions = self.enterContext(Regions(lab.HOLDFAST, ("west", "east", "east"),
+                                            round_trip_s=0, shards=3))
         queues = self.queues(list(regions.nodes.values()))
         each(queues, begin)
         regions.cut("west")
@@ -201,7 +177,7 @@ class Examples(unittest.TestCase):
             queue.add(0)
             queue.check_each_ran_once()
             idle.signal(signal.SIGTERM)
-            queue.await_exit(idle, timeout_s=SLACK_S)
+            queue.await_exit(idle, timeout_s=IDLE_STOP_S.get(queue.name, 0) + SLACK_S)
 
         each(self.queues(self.nodes(), "--max-attempts", 1), step)
 
@@ -211,7 +187,7 @@ class Examples(unittest.TestCase):
             [job] = queue.add(LONG_S)
             victim = queue.await_started(job)
             victim.signal(signal.SIGSTOP)  # It must not finish while the test looks.
-            await_extension(queue, victim, job)
+            queue.await_extension(job)
             victim.kill()
             workers.remove(victim)
             workers[0].wait_until(lambda: job in workers[0].jobs("started"), "the job to return",
@@ -235,36 +211,105 @@ class Examples(unittest.TestCase):
         each(self.queues(self.nodes(), "--max-attempts", 3), step)
 
     def test_unread_jobs_reach_a_worker_whose_node_restarts(self) -> None:
-        # Together they exceed HTTP/2's first window, and the 16 messages that Node.js buffers.
-        unread = [{"body": b"0", "attributes": {"padding": "x" * 15_000}}] * (builds.SLOTS - 1)
-
         def begin(queue: Queue) -> None:
             queue.start_worker().await_started(*queue.add(0))
             queue.await_counts(total_deleted=1)
 
         def fill(queue: Queue) -> None:
-            for job in [{"body": b"24"}, *unread]:  # One at a time, for separate responses.
-                stub.Enqueue(v1.EnqueueRequest(queue=queue.name, jobs=[job]), timeout=PATIENCE_S)
+            queue.workers[0].signal(signal.SIGSTOP)
+            # Together they exceed HTTP/2's first window, and the 16 messages that Node.js buffers.
+            for _ in range(32):  # One at a time, for separate responses.
+                queue.enqueue(0, attributes={"padding": "x" * 15_000})
+            self.assertGreater(len(queue.reserved()), 1, f"{queue.name} has no unread job")
 
-        def check(queue: Queue) -> None:
-            queue.await_counts(total_deleted=1 + builds.SLOTS)
-            starts = queue.workers[0].jobs("started")
-            self.assertEqual((len(starts), len(set(starts))), (1 + builds.SLOTS,) * 2)
-
-        examples = [builds.build(example.language, more_slots=True) for example in EXAMPLES]
-        nodes = self.nodes()
-        queues = self.queues(nodes, "--max-attempts", 1, lease_s=8, examples=examples)
-        stub = v1.HoldfastStub(self.enterContext(grpc.insecure_channel(nodes[1].address)))
+        nodes = self.nodes(1)
+        queues = self.queues(nodes, "--max-attempts", 1, lease_s=8, languages=builds.WITH_SLOTS,
+                             QUEUE_SLOTS="32")
         each(queues, begin)
+        # The node holds back jobs after 10 s of silence, so each worker gets one just before.
+        each(queues, lambda queue: queue.await_started(*queue.enqueue(0)))
+        each(queues, lambda queue: queue.await_counts(total_deleted=2))
         each(queues, fill)
-        for queue in queues:
-            self.assertGreater(queue.counts()["reserved"], 1, f"{queue.name} has no unread job")
         nodes[0].restart()
-        each(queues, check)
+        each(queues, lambda queue: queue.workers[0].signal(signal.SIGCONT))
+        each(queues, Queue.check_each_ran_once)
 
-    def behind_faulty_proxies(self) -> list[tuple[Queue, FaultyProxy]]:
+    def test_new_call_takes_over_the_jobs_and_their_slots(self) -> None:
+        def begin(queue: Queue) -> None:
+            queue.start_worker()
+            for job in queue.enqueue(*[25] * 3, *[0] * 3)[:3]:
+                queue.await_started(job)
+
+        def end(queue: Queue) -> None:
+            queue.await_node()
+            time.sleep(1)  # For jobs that it should not get.
+            self.assertLessEqual(len(queue.reserved()), 3, queue.name)
+            queue.check_each_ran_once()
+            self.assertEqual(queue.workers[0].most_at_once(), 3, queue.name)
+
+        nodes = self.nodes(1)
+        queues = self.queues(nodes, languages=builds.WITH_SLOTS, QUEUE_SLOTS="3")
+        each(queues, begin)
+        nodes[0].restart().wait_ready()
+        each(queues, end)
+
+    def test_only_a_worker_with_jobs_waits_for_a_node_before_it_stops(self) -> None:
+        def begin(queue: Queue) -> None:
+            queue.start_worker().await_started(*queue.enqueue(LEASE_S))
+            queue.workers[0].signal(signal.SIGSTOP)  # It must not finish before the node stops.
+            queue.start_worker().await_started(*queue.enqueue(0))
+            queue.await_counts(total_deleted=1)
+
+        def stop(queue: Queue) -> None:
+            queue.workers[0].signal(signal.SIGCONT)
+            never_connected = queue.start_worker()
+            never_connected.wait_until(never_connected.fail_overs)
+            for worker in queue.workers:
+                worker.signal(signal.SIGTERM)
+            busy, *idle = queue.workers
+            for worker in idle:
+                queue.await_exit(worker, timeout_s=30)
+            busy.wait_until(lambda: busy.jobs("finished"))
+            before = busy.fail_overs()
+            busy.wait_until(lambda: busy.fail_overs() > before + 3, "gRPC's retries to give up")
+
+        def end(queue: Queue) -> None:
+            queue.await_exit(queue.workers[0])
+            queue.check_each_ran_once()
+
+        nodes = self.nodes(1)
+        queues = self.queues(nodes, lease_s=60)
+        each(queues, begin)
+        nodes[0].stop()
+        each(queues, stop)
+        nodes[0].start().wait_ready()
+        each(queues, end)
+
+    def test_worker_accepts_a_large_job(self) -> None:
+        for queue in self.queues(self.nodes(1, max_body_bytes="32MiB"), "--max-attempts", 1,
+                                 lease_s=60):
+            # Some handlers fail with this body, so it only has to arrive.
+            large, small = queue.enqueue("0" + " " * (20 << 20)) + queue.enqueue(0)
+            worker = queue.start_worker()
+            queue.await_counts(ready=0, reserved=0)
+            self.assertEqual((worker.jobs("started"), worker.fail_overs()), ([large, small], 0))
+            worker.kill()
+
+    def test_programs_use_a_list_of_host_names_with_tls(self) -> None:
+        def step(queue: Queue) -> None:
+            queue.start_worker()
+            queue.add(0, 0, 0)
+            queue.check_each_ran_once()
+
+        nodes = self.nodes(tls=True)
+        names = ",".join(node.address.replace(ports.HOST, "localhost") for node in nodes)
+        queues = self.queues(nodes, QUEUE_NODES=names, QUEUE_CA=nodes[0].client_env["HOLDFAST_CA"])
+        nodes[0].kill()
+        each(queues, step)
+
+    def behind_proxies(self, kind: type[FaultyProxy]) -> list[tuple[Queue, FaultyProxy]]:
         nodes = self.nodes()
-        pairs = [(queue, self.enterContext(contextlib.closing(FaultyProxy(nodes[0].address))))
+        pairs = [(queue, self.enterContext(contextlib.closing(kind(nodes[0].address))))
                  for queue in self.queues(nodes)]
         for queue, proxy in pairs:
             queue.environment["QUEUE_NODES"] = proxy.endpoints
@@ -275,20 +320,20 @@ class Examples(unittest.TestCase):
             # The node executes each of these Enqueue calls, so the dedup key must work.
             proxies[queue].fail(*FAULTS, "503")
             programs = [queue.start_producer(0), queue.start_worker()]
-            for program in programs:
-                program.wait_until(lambda program=program: program.fail_overs() > len(FAULTS))
+            met = proxies[queue].faults_met
+            programs[0].wait_until(lambda: met["Enqueue"] > len(FAULTS))
+            programs[1].wait_until(lambda: met["Reserve"] > len(FAULTS))
             proxies[queue].heal()
             self.assertEqual(programs[0].wait(), 0)
             queue.check_each_ran_once()
 
             worker = queue.await_started(*queue.add(LONG_S))
-            before = worker.fail_overs()
             proxies[queue].fail("401", "403", "404", "page", "503", keep_streams=True)
-            worker.wait_until(lambda: worker.fail_overs() > before + 4)
+            worker.wait_until(lambda: met["Delete"] > 10)
             proxies[queue].heal()
             queue.check_each_ran_once()
 
-        proxies = dict(self.behind_faulty_proxies())
+        proxies = dict(self.behind_proxies(HealthyProxy))
         each(proxies, step)
 
     def test_worker_goes_on_after_a_late_delete(self) -> None:
@@ -301,9 +346,9 @@ class Examples(unittest.TestCase):
             self.assertEqual(str(taken["id"]), job)
             proxies[queue].heal()
             worker.await_started(*queue.add(0))
-            self.assertIn("too late", worker.output())
+            worker.wait_until(worker.was_late)
 
-        proxies = dict(self.behind_faulty_proxies())
+        proxies = dict(self.behind_proxies(FaultyProxy))
         each(proxies, step)
 
     def check_proxy(self, program: str) -> None:
@@ -316,7 +361,7 @@ class Examples(unittest.TestCase):
                     self.assertEqual(rejected.fail_overs(), 0, rejected.output())
 
         cluster = self.enterContext(ProxiedCluster())
-        cluster.start(HOLDFAST)
+        cluster.start(lab.HOLDFAST)
         proxy = Proxy(program, cluster)
         stranger = cluster.create_token("stranger", "enqueue:other,work:other")
         queues = self.queues(cluster.nodes, "--max-attempts", 1, QUEUE_CA=str(cluster.ca),
