@@ -51,7 +51,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   if (job.travel == Travel::kResult) CHECK(IsChild(job) && job.ending != Ending::kNone);
   if (IsHidden(job) && job.travel != Travel::kFollowUp)
     CHECK_EQ(EndsThroughLeader(job), job.travel == Travel::kEnding);
-  if (job.last_try) CHECK_EQ(job.state, JobState::kReserved);
+  if (job.last_try || job.has_arrived) CHECK_EQ(job.state, JobState::kReserved);
   machine.lifecycle.changes().CheckNode(node);
 }
 

@@ -32,6 +32,8 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine);
 Outcome Execute(const BuryCommand& command, MachineParts* machine);
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine);
 Outcome Execute(const AbandonCommand& command, MachineParts* machine);
+// holder_commands.cc
+Outcome Execute(const AdoptCommand& command, MachineParts* machine);
 Outcome Execute(const NotifyHolderCommand& command, MachineParts* machine);
 Outcome Execute(const ReportCommand& command, MachineParts* machine);
 // kick.cc
@@ -154,6 +156,11 @@ OutcomeCode DisownLapsedLease(LeaseToken token, JobNode* node, MachineParts* mac
 void RetieLapsedJob(QueueState* queue, JobNode* node, MachineParts* machine);
 // Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
 OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
+// The same for a lease that CheckLapsedLease has accepted, as AdoptCommand says.
+OutcomeCode ResumeLapsedLease(const AdoptCommand& command, QueueState* queue, JobNode* node,
+                              MachineParts* machine);
+// When the command lets the job's lease end. That time may have passed.
+LogTime EndOfRun(const AdoptCommand& command, const Job& job, LogTime now);
 // kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
 // Follow-ups for the queue `exempt` need no room.
 OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine,

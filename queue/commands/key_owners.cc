@@ -370,9 +370,9 @@ void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, Machin
   if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
     machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));
   }
-  const bool own = spec.dedup_window != LogDuration();
-  const LogTime end =
-      machine->now() + (own ? spec.dedup_window : queue->record.options.dedup_window);
+  const bool own = spec.dedup_window != LogDuration() && !spec.or_queue_window;
+  const LogDuration least = own ? LogDuration() : queue->record.options.dedup_window;
+  const LogTime end = machine->now() + std::max(spec.dedup_window, least);
   if (spec.dedup_scope == DedupScope::kWindow) {
     machine->dedups.Add(queue, spec.dedup_key, job.id, end);
   } else if (IsNamedByKey(job)) {

@@ -1,11 +1,14 @@
 // Leases that have ended, but whose token is still the job's latest (LeaseRule).
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/mutant.h"
 #include "queue/commands/commands.h"
 #include "queue/commands/reserve.h"
 #include "queue/model/group_rules.h"
+#include "queue/model/job_views.h"
+#include "queue/model/lost_jobs.h"
 
 namespace holdfast {
 namespace {
@@ -21,6 +24,16 @@ OutcomeCode CheckResumable(const QueueState& queue, const Job& job, const Machin
   const GroupState group =
       CurrentStateOf(machine.tables.groups.Find(job.group)->record, *queue.record.groups);
   return GroupLimitRoom(group, options) == 0 ? OutcomeCode::kReservedCap : OutcomeCode::kOk;
+}
+
+// The lapse has counted a failure or a loss, unless a kick has reset both. If the job has had both
+// kinds of lapse, it cannot tell which came last, but only their sum can bury it.
+void TakeBackLapse(Job* job) {
+  if (job->losses > 0 && (job->timeouts == 0 || job->failures == 0)) {
+    --job->losses;
+  } else if (job->failures > 0) {
+    --job->failures;
+  }
 }
 
 }  // namespace
@@ -75,6 +88,37 @@ OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease,
   job.has_lapsed = false;
   job.current_lease = lease == LogDuration() ? job.lease : lease;
   job.due = machine->now() + job.current_lease;
+  machine->lifecycle.Link(queue, node);
+  return OutcomeCode::kOk;
+}
+
+LogTime EndOfRun(const AdoptCommand& command, const Job& job, LogTime now) {
+  const bool is_reserved = job.state == JobState::kReserved;
+  const LogDuration granted = is_reserved ? job.current_lease : job.lease;
+  const LogDuration run = command.or_lease ? std::max(command.run, granted) : command.run;
+  if (MutantIs(Mutant::kAdoptionRestartsRunTime)) return now + run;
+  return (is_reserved ? StartOfLease(job) : job.started) + run;
+}
+
+OutcomeCode ResumeLapsedLease(const AdoptCommand& command, QueueState* queue, JobNode* node,
+                              MachineParts* machine) {
+  Job& job = node->job;
+  const LogTime end = EndOfRun(command, job, machine->now());
+  if (job.state == JobState::kBuried || job.started == LogTime() || end <= machine->now()) {
+    return OutcomeCode::kLeaseInvalid;
+  }
+  const OutcomeCode code = CheckResumable(*queue, job, *machine);
+  if (code != OutcomeCode::kOk) return code;
+  machine->lifecycle.Unlink(queue, node);
+  TakeBackLapse(&job);
+  job.state = JobState::kReserved;
+  job.has_lapsed = false;
+  job.current_lease = job.lease;
+  job.due = end;
+  AsReserved(job).SetHolder(command.holder);
+  if (IsLastTry(machine->globals.RetryPolicyOf(queue->record.options), job)) {
+    AsReserved(job).MarkLastTry();
+  }
   machine->lifecycle.Link(queue, node);
   return OutcomeCode::kOk;
 }

@@ -306,6 +306,8 @@ void Lifecycle::GiveUpNamingKey(QueueState* queue, Job* job) {
 
 void Lifecycle::Lapse(Job* job) const {
   if (globals_->level() < kLevelOfLapsedLeases) return;
+  // An AdoptCommand may resume the lease, and must not restart its run time.
+  if (job->holder.has_slots()) job->started = StartOfLease(*job);
   // SetUnreserved would take a reserved job for a settled one.
   job->state = JobState::kReady;
   job->undelivered = 0;
@@ -318,8 +320,24 @@ void Lifecycle::EndCancelled(QueueState* queue, JobNode* node) {
 }
 
 void Lifecycle::EndLease(QueueState* queue, JobNode* node) {
-  if (tables_->holders.IsClosed(node->job.holder)) return ReturnFromClosedHolder(queue, node);
-  ExpireLease(queue, node);
+  const Holder& holder = node->job.holder;
+  if (!tables_->holders.IsClosed(holder)) {
+    return holder.is_abandoned() ? ReturnFromClosedHolder(queue, node) : ExpireLease(queue, node);
+  }
+  // Only a report closes such a holder, and it has moved the jobs that arrived.
+  const bool is_reported = holder.is_reportable() ||
+                           (holder.can_be_taken_over() && globals_->level() >= kLevelOfTakeovers);
+  is_reported ? ReturnUnreported(queue, node) : ReturnFromClosedHolder(queue, node);
+}
+
+void Lifecycle::ReturnUnreported(QueueState* queue, JobNode* node) {
+  if (node->job.is_cancelled) return EndCancelled(queue, node);
+  if (NeverArrives(node->job, globals_->token_floor())) return ExpireLease(queue, node);
+  if (MutantIs(Mutant::kReportCountsAttempt)) return ReturnFromClosedHolder(queue, node);
+  notices_->NoteEnded(node->job, EndedLease::Why::kHolderClosed);
+  Unlink(queue, node);
+  RefundHandOut(queue, &node->job);
+  MakeReadyUndelivered(queue, node);
 }
 
 void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
@@ -332,7 +350,6 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
     FreeKeyInReserve(queue, &job);
     return MakeReady(queue, node);
   }
-  if (job.holder.is_abandoned()) return ReturnFromClosedHolder(queue, node);
   notices_->NoteEnded(job, EndedLease::Why::kExpired);
   if (MutantIs(Mutant::kRecordWithoutDelete) && KeepsRecord(job, queue->record.options)) {
     return Finish(queue, node, {.ending = Ending::kDone});
@@ -360,16 +377,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
 
 void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   if (node->job.is_cancelled) return EndCancelled(queue, node);
-  if (node->job.holder.is_reportable() && NeverArrives(node->job, globals_->token_floor())) {
-    return ExpireLease(queue, node);
-  }
   notices_->NoteEnded(node->job, EndedLease::Why::kHolderClosed);
-  // Only a report closes such a holder, and it has moved the jobs that arrived.
-  if (node->job.holder.is_reportable() && !MutantIs(Mutant::kReportCountsAttempt)) {
-    Unlink(queue, node);
-    RefundHandOut(queue, &node->job);
-    return MakeReadyUndelivered(queue, node);
-  }
   HolderRow holder;
   CHECK(tables_->holders.FindRow(node->job.holder, &holder));
   Unlink(queue, node);
@@ -386,7 +394,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   if (!AsReserved(job).is_last_try() || !IsExhausted(policy, job)) return MakeReady(queue, node);
   // The count of an open row falls as its jobs go, unless they were left together.
   const bool is_alone = is_abandoned ? !holder.lost : holder.last_tries == 1;
-  if (is_alone && is_abandoned && job.losses < kAbandonedLossesMin &&
+  if (is_alone && is_abandoned && !job.has_arrived && job.losses < kAbandonedLossesMin &&
       !MutantIs(Mutant::kAbandonedJobBuried)) {
     return MakeReady(queue, node);
   }

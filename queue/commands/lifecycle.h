@@ -185,9 +185,11 @@ class Lifecycle {
  private:
   // Its lease has expired, which counts as a failure, except after PushStep::kAwait.
   void ExpireLease(QueueState* queue, JobNode* node);
-  // Its holder is closed: it is ready again, unless its client was lost once too often. After a
-  // report, it returns as undelivered, unless it never arrives (lost_jobs.h).
+  // Its holder is closed, or its abandoned lease has expired: it is ready again, unless its client
+  // was lost once too often.
   void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
+  // A report has left it out. It returns as undelivered, unless it never arrives (lost_jobs.h).
+  void ReturnUnreported(QueueState* queue, JobNode* node);
   // The lease of an unlinked job ends without its worker. The job gets its state next.
   void Lapse(Job* job) const;
   // A job that has not finished its work is about to be removed (naming_keys.h). REQUIRES: the job

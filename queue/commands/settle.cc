@@ -304,15 +304,20 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
 Outcome Execute(const AbandonCommand& command, MachineParts* machine) {
   if (command.grace < LogDuration()) return Refused(OutcomeCode::kInvalidArgument);
   const LogTime latest = machine->now() + command.grace;
+  const bool has_holder = !command.holder.none();
   std::set<Holder> holders;
   const auto abandon = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t) {
     Job& job = node->job;
-    if (job.holder.none()) item->code = OutcomeCode::kLeaseInvalid;
-    if (job.holder.none() || job.holder.is_abandoned()) return;
+    const bool is_foreign = has_holder && job.holder.Original() != command.holder &&
+                            !MutantIs(Mutant::kAbandonIgnoresHolder);
+    if (job.holder.none() || is_foreign) item->code = OutcomeCode::kLeaseInvalid;
+    if (item->code != OutcomeCode::kOk || job.holder.is_abandoned()) return;
     machine->lifecycle.Unlink(queue, node);
     job.started = StartOfLease(job);
     job.holder = job.holder.Abandoned();
-    job.due = MutantIs(Mutant::kAbandonLengthens) ? latest : std::min(job.due, latest);
+    if (command.has_arrived) job.has_arrived = true;
+    const bool is_exact = has_holder || MutantIs(Mutant::kAbandonLengthens);
+    job.due = is_exact ? latest : std::min(job.due, latest);
     machine->lifecycle.Link(queue, node);
     holders.insert(job.holder);
   };

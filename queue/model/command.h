@@ -698,21 +698,25 @@ struct SettlePendingCommand {
 struct AbandonCommand {
   LeaseRefs leases;
   LogDuration grace = {};  // not negative
-  // Not none(): the leases of other holders are kLeaseInvalid, and each lease lasts exactly `grace`,
-  // even if it was shorter. This and the next need kLevelOfTakeovers.
+  // Not none(): each lease lasts exactly `grace`, even if it was shorter, and is kLeaseInvalid
+  // unless this is the Original() of its holder. This and the next need kLevelOfTakeovers.
   Holder holder = {};
   bool has_arrived = false;  // the worker has these jobs, so their first loss can bury them
 };
 
-// Each lease moves to `holder` with its token, and ends `run` after its hand-out. This undoes an
-// abandonment, and resumes a lease that IsLapsedLease, unless that time has passed. A holder that
-// loses a lease hears EndedLease::Why::kHolderClosed. The items are as those of a late touch. All
-// are kLeaseInvalid if `holder` is closed. REQUIRES: holder.has_slots(), else kInvalidArgument.
+// Each lease moves to `holder` with its token, and ends `run` after its hand-out, or now if that
+// time has passed. This undoes an abandonment. The Original() of a holder that loses a lease hears
+// EndedLease::Why::kHolderClosed. A valid lease is kLeaseInvalid unless its holder has slots.
+//
+// A lease that IsLapsedLease is resumed if its job is ready or delayed and its run time has not
+// passed. That takes back one failure or loss. The items are as those of a late touch, and all are
+// kLeaseInvalid if `holder` is closed. A repeat changes nothing.
+// REQUIRES: `holder` has slots and is its own Original(), else kInvalidArgument.
 struct AdoptCommand {
   LeaseRefs leases;
   Holder holder = {};
-  LogDuration run = {};     // positive
-  bool or_lease = false;    // a lease that was granted for longer than `run` keeps that length
+  LogDuration run = {};   // positive
+  bool or_lease = false;  // a lease that was granted for longer than `run` keeps that length
   bool only_own = false;  // the valid leases of other holders are kLeaseInvalid
 };
 
@@ -730,7 +734,8 @@ inline constexpr size_t kReportedLeasesMax = 50'000;
 // The holder's worker has received only these leases. They move to Holder::Kept, and stay as they
 // are. The holder closes, and its other jobs return as undelivered when they are collected. A
 // repeat changes nothing. REQUIRES: holder.is_reportable(), else kInvalidArgument. From
-// kLevelOfTakeovers on, it may also have slots, and its abandoned leases then count as its own.
+// kLevelOfTakeovers on, it may also be a basic call (Holder::can_be_taken_over). Its abandoned
+// leases then count as its own, and the named ones stay abandoned and get Job::has_arrived.
 struct ReportCommand {
   std::string_view queue = {};  // any queue of the shard; only for routing
   Holder holder = {};

@@ -114,6 +114,7 @@ inline constexpr std::tuple kRows = {
     Row<AbandonCommand>(kByLeases, kLevelOfSlots, kNoJobs, kCaller, "other"),
     Row<NotifyHolderCommand>(kByLeases, kLevelOfSlots, kNoJobs, kCaller, "other"),
     Row<ReportCommand>(kByQueue, kLevelOfReports, kNoJobs, kCaller, "other"),
+    Row<AdoptCommand>(kByLeases, kLevelOfTakeovers, kNoJobs, kCaller, "touch"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");

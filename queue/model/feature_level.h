@@ -203,6 +203,8 @@ inline constexpr FeatureLevel kLevelOfClosedTopics(10);
 inline constexpr FeatureLevel kLevelOfSwitches(10);
 // A basic worker's new call takes over the jobs of its old one (AdoptCommand).
 inline constexpr FeatureLevel kLevelOfTakeovers(10);
+// A job's dedup window can be a minimum (JobSpec::or_queue_window).
+inline constexpr FeatureLevel kLevelOfLeastWindows(10);
 
 }  // namespace holdfast
 

@@ -77,8 +77,16 @@ struct Holder {
   bool is_reportable() const {
     return outlives_node() && (n & (kAbandoned | kKept | kReportable)) == kReportable;
   }
+  // The same for a holder with slots, before GiveSlots. Never 0.
+  static constexpr uint64_t NumberWithSlots(uint64_t digest) {
+    return digest % kHasSlots == 0 ? 1 : digest % kHasSlots;
+  }
+  // True if a report can close it from kLevelOfTakeovers on: a basic call, or its Abandoned().
+  bool can_be_taken_over() const { return outlives_node() && has_slots() && (n & kKept) == 0; }
   // The holder that takes over this one's reported leases. Nobody listens to it.
   Holder Kept() const { return {node, incarnation, n | kKept}; }
+  // Undoes Abandoned and Kept.
+  Holder Original() const { return {node, incarnation, n & ~(kAbandoned | kKept)}; }
 
   // True if its leases continue when its node is lost.
   bool outlives_node() const { return incarnation >= kNeverLost; }
@@ -231,6 +239,7 @@ struct Job {
   // Not kWindow: the job holds a dedup entry that expires Never().
   DedupScope key_scope : 2 = DedupScope::kWindow;
   bool defers_letter : 1 = false;  // its last hand-out had ReserveCommand::defers_letters
+  bool has_arrived : 1 = false;    // reserved, and its worker is known to have it (lost_jobs.h)
   FlowMarks flow = {};
   uint32_t priority = 0;
   // The purge epoch of its state's set when it entered the set: an older epoch than the
@@ -283,7 +292,8 @@ struct Job {
   bool needs_target : 1 = false;  // of an outbox entry (outbox.h)
   uint32_t note_bytes = 0;        // BytesOf its note (job_note.h); 0: it has none
   LogTime first_started = {};     // its first hand-out, if it kept a record then; else 0
-  // Its last hand-out, if it kept a record then or that lease was renewed; else 0.
+  // Its last hand-out, if it kept a record then, or that lease was renewed, or a holder with slots
+  // has let it lapse; else 0.
   LogTime started = {};
   Kinship kin = {};
 };

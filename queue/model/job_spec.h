@@ -53,6 +53,9 @@ struct JobSpec {
   std::optional<JobPast> past = std::nullopt;
   DedupScope dedup_scope = DedupScope::kWindow;  // both are ignored without a dedup key
   OnRepeat on_repeat = OnRepeat::kKeep;
+  // The queue's dedup window applies if it is longer than `dedup_window`. Only in an enqueue that
+  // is not pending, from kLevelOfLeastWindows on.
+  bool or_queue_window = false;
   // At most kKeepFinishedMax. A repeat raises that of the earlier job to this, if that is still in
   // the queue. A job gets the longer of its own and that of the job which it replaces.
   uint32_t keep_seconds = 0;

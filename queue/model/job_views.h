@@ -101,10 +101,11 @@ class AsReserved {
     job_.due = deadline;
   }
 
-  // Also clears both marks.
+  // Also clears both marks, and Job::has_arrived.
   void SetHolder(const Holder& holder) {
     job_.holder = holder;
     job_.last_try = false;
+    job_.has_arrived = false;
   }
 
  private:

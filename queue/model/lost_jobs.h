@@ -21,11 +21,13 @@
 // A worker that gets its next job without asking may leave before it has seen that job, and the
 // server cannot distinguish this from a crash. Its leases are *abandoned* (AbandonCommand): they
 // continue for a short time, and their expiry counts as a loss. Such a loss buries a job only from
-// the job's kAbandonedLossesMin-th loss on, so that a deployment buries none.
+// the job's kAbandonedLossesMin-th loss on, so that a deployment buries none. A job that is known
+// to have reached its worker (Job::has_arrived) does not get these extra tries.
 //
 // A job that a worker reports as never received returns without a trace. But it may be what broke
 // the stream, for example at a proxy that limits messages. So after kMissedArrivalsMax undelivered
-// hand-outs, such a report counts as an expired lease.
+// hand-outs, such a report counts as an expired lease. A basic worker may have gRPC's default limit
+// on messages, so a job above that limit gets only one undelivered hand-out.
 //
 // Pure.
 
@@ -61,11 +63,13 @@ LogDuration DelayApart(const RetryPolicy& policy, const Job& job, uint64_t toget
 inline constexpr uint32_t kAbandonedLossesMin = 5;
 inline constexpr uint64_t kSparesMax = 10;
 inline constexpr uint64_t kMissedArrivalsMax = 8;
+inline constexpr uint32_t kDefaultMessageBytesMax = 4 << 20;
 
 // An undelivered hand-out uses a token, but counts no reserve. A recovery raises the tokens to
-// `floor`, and the count then starts again.
+// `floor`, and the count then starts again. REQUIRES: the job is reserved.
 inline bool NeverArrives(const Job& job, LeaseToken floor) {
-  return job.token.value() >= floor.value() + job.reserves + kMissedArrivalsMax;
+  const bool is_large = job.holder.has_slots() && job.payload_size_bytes > kDefaultMessageBytesMax;
+  return job.token.value() >= floor.value() + job.reserves + (is_large ? 1 : kMissedArrivalsMax);
 }
 
 // True if a job whose lease expired in company is not buried. REQUIRES: IsExhausted(policy, job).

@@ -66,8 +66,8 @@ struct ItemOutcome {
   OutcomeCode code = OutcomeCode::kOk;
   JobState state = JobState::kReady;  // after the command, where the job still exists
   bool deduplicated = false;          // enqueue: `job` is the earlier one with the same dedup key
-  JobId job;
-  LogTime due;  // touch: the new lease expiry; enqueue and release with a delay: when ready
+  JobId job = {};
+  LogTime due = {};  // touch: the new lease expiry; enqueue and release with a delay: when ready
   bool replaced = false;  // enqueue: `job` took the place of a waiting one with the same key
   // Deduplicated, and `state` is the earlier job's. Never for a plain repeat within a window.
   bool state_known = false;

@@ -133,7 +133,8 @@ RecordHash& RecordHash::Add(std::string_view bytes) {
 }
 
 uint64_t HashOf(const Job& job) {
-  const uint32_t words = (static_cast<uint32_t>(job.defers_letter) << 26) |
+  const uint32_t words = (static_cast<uint32_t>(job.has_arrived) << 27) |
+                         (static_cast<uint32_t>(job.defers_letter) << 26) |
                          (static_cast<uint32_t>(job.has_lapsed) << 25) |
                          (static_cast<uint32_t>(job.has_own_ttl) << 24) |
                          (static_cast<uint32_t>(job.key_scope) << 16) |

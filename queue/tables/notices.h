@@ -28,6 +28,12 @@ class Notices {
   void NoteSettled(const Job& job) {
     if (job.holder.hears_all_ends()) NoteEnded(job, EndedLease::Why::kSettled);
   }
+  // Another holder takes the lease. A report or an abandonment may have renamed the one that
+  // listens.
+  void NoteAdopted(const Job& job) {
+    ended_leases_.push_back(
+        {job.id, job.token, job.holder.Original(), EndedLease::Why::kHolderClosed});
+  }
   void NoteSettledLate(JobId job, LeaseToken token, const Holder& holder) {
     ended_leases_.push_back({job, token, holder, EndedLease::Why::kSettledLate});
   }

@@ -157,7 +157,12 @@ std::string Text(const CloseHolderCommand& c) {
   return "close-holder " + HolderText(c.holder) + kEnds[static_cast<int>(c.end)];
 }
 std::string Text(const AbandonCommand& c) {
-  return "abandon" + LeasesText(c.leases) + " grace=" + DurationText(c.grace);
+  return "abandon" + LeasesText(c.leases) + " grace=" + DurationText(c.grace) +
+         WordIf(!c.holder.none(), "holder", HolderText(c.holder));
+}
+std::string Text(const AdoptCommand& c) {
+  return "adopt" + LeasesText(c.leases) + " holder=" + HolderText(c.holder) +
+         " run=" + DurationText(c.run);
 }
 std::string Text(const NotifyHolderCommand& c) {
   return "notify" + LeasesText(c.leases) + WordIf(!c.holder.none(), "holder", HolderText(c.holder));
@@ -480,15 +485,13 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords*
     c.failure = ReadFailureWords(words);
     return c;
   }
-  if (verb == "abandon") return AbandonCommand{words->Leases(), words->Duration("grace")};
-  if (verb == "notify") {
-    return NotifyHolderCommand{words->Leases(),
-                               words->ToHolder(words->Named("holder").value_or("none"))};
-  }
+  const auto holder = [words] { return words->ToHolder(words->Named("holder").value_or("none")); };
+  if (verb == "abandon") return AbandonCommand{words->Leases(), words->Duration("grace"), holder()};
+  if (verb == "adopt") return AdoptCommand{words->Leases(), holder(), words->Duration("run")};
+  if (verb == "notify") return NotifyHolderCommand{words->Leases(), holder()};
   if (verb == "report") {
     const LeaseRefs leases = words->Leases();
-    const Holder holder = words->ToHolder(words->Named("holder").value_or("none"));
-    return ReportCommand{.holder = holder, .received = {leases.begin(), leases.end()}};
+    return ReportCommand{.holder = holder(), .received = {leases.begin(), leases.end()}};
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};
   for (const auto action :
@@ -647,6 +650,7 @@ std::string SpecText(const JobSpec& spec) {
          WordIf(spec.ttl != none, "ttl", DurationText(spec.ttl)) + KeyWord(spec.dedup_key) +
          WordIf(!spec.group.empty(), "group", std::string(spec.group)) +
          WordIf(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
+         WordIf(spec.or_queue_window, "or_window", "queue") +
          WordIf(spec.dedup_scope != DedupScope::kWindow, "unique",
                 DedupScopeText(spec.dedup_scope)) +
          WordIf(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
@@ -671,6 +675,7 @@ JobSpec ReadSpec(CommandWords* words) {
   spec.dedup_key = ReadKeyWord(words);
   spec.group = Intern(words->Named("group").value_or(""));
   spec.dedup_window = words->Duration("window");
+  spec.or_queue_window = words->Named("or_window") == "queue";
   spec.keep_seconds = ReadKeep(words);
   // Generated from queue/model/job_fields.toml (read words). Do not edit.
   spec.max_delay = words->Duration("max_delay");

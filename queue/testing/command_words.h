@@ -90,6 +90,11 @@ class CommandWords {
   }
   Holder ToHolder(const std::string& text) {
     if (text == "none") return Holder();
+    if (text.starts_with("call")) {
+      Holder call = CallHolder(ToNumber(text.substr(4, text.find('+') - 4)));
+      if (text.find("+abandoned") != std::string::npos) call = call.Abandoned();
+      return text.ends_with("+kept") ? call.Kept() : call;
+    }
     const std::vector<std::string> parts = SplitWords(text, '/');
     if (parts.size() != 3) {
       Fail("not a holder: " + text);
@@ -144,6 +149,9 @@ template <class Body, class Use>
 void WithSwitch([[maybe_unused]] Body& c, [[maybe_unused]] Use use) {
   if constexpr (requires { c.accepts_lapsed; }) use("lapsed", c.accepts_lapsed);
   if constexpr (requires { c.defers_letters; }) use("defer-letters", c.defers_letters);
+  if constexpr (requires { c.has_arrived; }) use("arrived", c.has_arrived);
+  if constexpr (requires { c.or_lease; }) use("or-lease", c.or_lease);
+  if constexpr (requires { c.only_own; }) use("only-own", c.only_own);
   if constexpr (requires { c.backs_off; }) use("back-off", c.backs_off);
   if constexpr (requires { c.is_exhausted; }) use("exhausted", c.is_exhausted);
   if constexpr (requires { c.skips_doubles; }) use("skip-doubles", c.skips_doubles);

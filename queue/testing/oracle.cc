@@ -200,7 +200,7 @@ void Oracle::EndHandOut(Job* job) {
 
 void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back) {
   EndHandOut(job);
-  job->last_try = false;
+  job->last_try = job->has_arrived = false;
   job->buried_reason = BuriedReason::kNone;
   job->flow.is_suspended = 0;
   job->state = delay > LogDuration() ? JobState::kDelayed : JobState::kReady;
@@ -210,7 +210,7 @@ void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay, bool may_go_back) {
 
 void Oracle::BuryJob(Job* job, BuriedReason reason) {
   EndHandOut(job);
-  job->last_try = false;
+  job->last_try = job->has_arrived = false;
   job->state = JobState::kBuried;
   job->flow.is_suspended = 0;
   job->buried_reason = reason;
@@ -258,8 +258,8 @@ void Oracle::Record(const Job& job, FailureCause cause, const FailureText& text)
 }
 
 void Oracle::Return(Job* job) {
-  if (job->holder.is_reportable()) {
-    Use("unreported job is undelivered");
+  if (IsReported(job->holder)) {
+    Use(job->holder.has_slots() ? "takeover returns a job" : "unreported job is undelivered");
     return GiveBack(job);
   }
   SpendKey(job);
@@ -276,7 +276,7 @@ void Oracle::Return(Job* job) {
       const uint64_t together = !abandoned                    ? lost->second
                                 : left == left_holders_.end() ? 1
                                                               : left->second;
-      if (together == 1 && (!abandoned || job->losses >= 5)) {
+      if (together == 1 && (!abandoned || job->has_arrived || job->losses >= 5)) {
         return BuryJob(job, BuriedReason::kAttemptsExhausted);
       }
       if (together != 1) delay = DelayApart(retry, *job, together);
@@ -632,6 +632,7 @@ Outcome Oracle::Do(const CloseHolderCommand& command) {
   }
   closed_holders_.push_back(command.holder);
   lost_holders_.erase(command.holder);
+  if (command.end == HolderEnd::kOrderly) left_holders_.erase(command.holder);
   if (command.end == HolderEnd::kLost) lost_holders_[command.holder] = last_tries;
   const auto holds = [this](const Holder& holder) { return !HeldBy(holder).empty(); };
   std::vector<Holder> idle;

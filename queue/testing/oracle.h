@@ -191,6 +191,7 @@ class Oracle {
   Outcome Do(const BuryCommand& command);
   Outcome Do(const ReturnUndeliveredCommand& command);
   Outcome Do(const AbandonCommand& command);
+  Outcome Do(const AdoptCommand& command);
   Outcome Do(const NotifyHolderCommand& command);
   Outcome Do(const ReportCommand& command);
   Outcome Do(const KickCommand& command);
@@ -498,6 +499,10 @@ class Oracle {
   // True if the job has no attempts left, and waits for a reserve to make it a dead letter.
   bool AwaitsReserve(const Job& job);
   OutcomeCode Resume(Job* job, LogDuration lease);
+  // One lease of the command, which LeasedOrLapsed has accepted.
+  OutcomeCode AdoptLease(const AdoptCommand& command, Job* job);
+  // True if the holder is closed, and only a report does that to its kind.
+  bool IsReported(const Holder& holder) const;
   void GiveBack(Job* job);
   Job* Find(JobId id);
   QueueRecord* Queue(std::string_view name);

@@ -163,7 +163,7 @@ void Oracle::KeepRecord(Job job, const QueueRecord* queue) {
   if (job.ending != Ending::kLetter) job.buried_reason = BuriedReason::kByWorker;
   job.travel = Travel::kNone;
   job.needs_target = false;
-  job.last_try = false;
+  job.last_try = job.has_arrived = false;
   const uint64_t end = (now_ + keep).micros();
   job.expires = LogTime::FromMicros(end + (1'000'000 - end % 1'000'000) % 1'000'000);
   history_.records[queue->name][job.id] = job;

@@ -244,8 +244,9 @@ void Oracle::TakeKey(const JobSpec& spec, const QueueRecord& queue, Job* job) {
     }
   }
   dedups_.erase(key);
-  const LogTime end =
+  LogTime end =
       now_ + (spec.dedup_window > LogDuration() ? spec.dedup_window : queue.options.dedup_window);
+  if (spec.or_queue_window) end = std::max(end, now_ + queue.options.dedup_window);
   const bool names = spec.dedup_scope == DedupScope::kNaming;
   if (names && level_ >= FeatureLevel(10)) {
     contents_[job->id] = ContentOf(spec);

@@ -37,25 +37,28 @@ bool Oracle::ExpireTimed(Job* job) {
     return true;
   }
   const bool is_gone = job->state == JobState::kReserved && HolderGone(job->holder);
+  const bool is_reported = is_gone && IsReported(job->holder);
+  const bool is_large = job->holder.has_slots() && job->payload_size_bytes > 4 * 1024 * 1024;
   const bool never_arrives =
-      is_gone && job->holder.is_reportable() && job->token.value() >= job->reserves + 8;
+      is_reported && job->token.value() >= job->reserves + (is_large ? 1 : 8);
   const auto lapse = [&] {
     if (level_ < FeatureLevel(10)) return;
     lapsed_[job->id] = job->token;
+    if (job->holder.has_slots()) job->started = attempt_starts_.at(job->id);
     if (job->state == JobState::kBuried && job->holder.has_slots() &&
         !QueueOf(*job)->options.dead_letter_queue.empty() && job->keep_seconds < 86'400) {
       job->keep_seconds = 86'400;
     }
   };
   if (is_gone && !never_arrives) {
-    const bool was_delivered = !job->holder.is_reportable();
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);
-    if (was_delivered) lapse();
+    if (!is_reported) lapse();
   } else if (job->state == JobState::kReserved && job->due <= now_ && awaited_.contains(job->id)) {
     SpendKey(job);
     MakeReadyOrDelayed(job, LogDuration());
-  } else if (job->state == JobState::kReserved && job->due <= now_ && job->holder.is_abandoned()) {
+  } else if (job->state == JobState::kReserved && job->due <= now_ && job->holder.is_abandoned() &&
+             !is_gone) {
     Use("abandoned lease expires");
     EndLease(*job, Machine::EndedLease::Why::kHolderClosed);
     Return(job);

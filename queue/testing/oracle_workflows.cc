@@ -206,7 +206,7 @@ void Oracle::TellRelatives(Job job, const std::string& source) {
   }
   const std::string target = TargetOfRelatives(job);
   job.travel = target == "!" ? Travel::kEnding : Travel::kResult;
-  job.last_try = false;
+  job.last_try = job.has_arrived = false;
   if (job.ending == Ending::kPurged) Use(target == "!" ? "parent is purged" : "child is purged");
   if (job.ending == Ending::kExpired && job.kin.depth != 0) Use("child expires");
   AddOutboxEntry(job, {target, source});

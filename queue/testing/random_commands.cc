@@ -149,7 +149,7 @@ class Generator {
       if (has_pending_ && level8_) AddPendingTo(&body, oracle_, &prng_);
       // What a purge has ended counts as held until it is collected.
       if (UsesLevel9() && expiring_ == Expiring::kPromptly)
-        AddHolderCommandTo(&body, oracle_, &prng_);
+        AddHolderCommandTo(&body, oracle_, LevelOfHolders(), &prng_);
       if (level8_) AddEditTo(&body, oracle_, &prng_);
       Command command = Wrap(std::move(body));
       if (level10_) defaults_.AddTo(&command);
@@ -346,8 +346,9 @@ class Generator {
     const NodeId node(prng_.Between(1, 2));
     const uint64_t incarnation = incarnation_ - prng_.Below(2);
     const uint64_t n = holder_base_ + prng_.Below(holders_);
-    return VariedHolder({node, incarnation, n}, UsesLevel9() ? kLevelOfSlots : kFirstLevel);
+    return VariedHolder({node, incarnation, n}, UsesLevel9() ? LevelOfHolders() : kFirstLevel);
   }
+  FeatureLevel LevelOfHolders() const { return level10_ ? kLevelOfTakeovers : kLevelOfSlots; }
   bool UsesLevel9() const { return level8_ && has_level9_; }
   LogDuration Ticks(uint64_t most) {
     return LogDuration::Micros(kTick.micros() * static_cast<int64_t>(prng_.Between(1, most)));

@@ -145,6 +145,9 @@ void RandomDefaults::Guard(EnqueueCommand* enqueue, Command* command) {
     for (JobSpec& spec : enqueue->jobs) VaryKey(&spec);
     if (!enqueue->batch.has_value() && prng_.Chance(1, 30)) enqueue->queue = kFifoQueue;
   }
+  for (JobSpec& spec : enqueue->jobs) {
+    spec.or_queue_window = enqueue->pending.none() && spec.dedup_window.micros() % 3 == 1;
+  }
   RequestIdentity& request = command->request;
   if (request.in_series()) return;
   if (enqueue->edits == JobId() && !enqueue->batch.has_value() && prng_.Chance(1, 8)) {

@@ -245,8 +245,18 @@ std::string RateText(const RateLimit& rate) {
 
 const char* CodeText(OutcomeCode code) { return kCodeTexts[static_cast<int>(code)]; }
 
+Holder CallHolder(uint64_t number) {
+  Holder holder = {NodeId(1), Holder::OutlivingIncarnation(1), number};
+  holder.GiveSlots();
+  return holder;
+}
+
 std::string HolderText(const Holder& holder) {
   if (holder.none()) return "none";
+  if (const uint64_t number = holder.n & UINT32_MAX; holder.Original() == CallHolder(number)) {
+    return "call" + std::to_string(number) + (holder.is_abandoned() ? "+abandoned" : "") +
+           (holder == holder.Kept() ? "+kept" : "");
+  }
   return std::to_string(holder.node.value()) + "/" + std::to_string(holder.incarnation) + "/" +
          std::to_string(holder.n);
 }
@@ -273,6 +283,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.keep_seconds != 0) out << " keep=" << job.keep_seconds << "s";
   if (job.needs_target) out << " needs_target";
   if (job.is_letter) out << " letter";
+  if (job.has_arrived) out << " arrived";
   if (job.defers_letter) out << " defers_letter";
   if (job.awaits_outbox) out << " awaits_outbox";
   if (job.is_oversized) out << " oversized";

@@ -43,6 +43,8 @@ const char* DedupScopeText(DedupScope scope);
 // JOBS:PERIOD:BURST
 std::string RateText(const RateLimit& rate);
 const char* CodeText(OutcomeCode code);
+// The holder of a basic call, which scripts write as "callN".
+Holder CallHolder(uint64_t number);
 std::string HolderText(const Holder& holder);
 
 enum class Detail { kBrief, kFull };

@@ -509,7 +509,7 @@ enum class EndsHeard : uint8_t {
   kSlots = 2,      // the same, for Holder::has_slots. REQUIRES: kLevelOfSlots
 };
 
-// The digest of a stream's secret, for Holder::ReportableNumber. 0: it cannot be reported.
+// The digest of a stream's secret, for Holder::ReportableNumber or NumberWithSlots. 0: none.
 using StreamDigest = StrongInt<struct StreamDigestTag, uint64_t>;
 
 struct EngineInfo {

@@ -263,7 +263,8 @@ def random_values(fields: Fields) -> list[str]:
 @region("server/engine/testing/random_values_equality.cc", "equality")
 def equality(fields: Fields) -> list[str]:
     names = [field.name for field in pick(fields, SIMPLE + " choice", "keep_finished")]
-    names += ["keep_seconds", "past", "restore_key", "payload_size_bytes", "payload_digest"]
+    names += ["keep_seconds", "past", "restore_key", "or_queue_window"]
+    names += ["payload_size_bytes", "payload_digest"]
     return [f"return std::tie({', '.join('v.' + name for name in names)});"]
 
 

@@ -37,7 +37,7 @@ using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kReport));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kAdopt));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 

@@ -77,6 +77,7 @@ enum class CommandKind : uint8_t {
   kAbandon = 44,
   kNotifyHolder = 45,
   kReport = 46,
+  kAdopt = 47,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.

@@ -10,6 +10,7 @@
 #include "queue/model/option_table.h"
 #include "queue/model/workflow.h"
 #include "server/engine/codec/command_switch.h"
+#include "server/engine/codec/holder_command_codec.h"
 #include "server/engine/codec/inherited_ttl.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/naming_key_levels.h"
@@ -147,6 +148,12 @@ FeatureLevel LevelOfBody(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOfBody(const CloseHolderCommand& body) {
   if (body.end == HolderEnd::kLeft) return kLevelOfLeftHolders;
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
+}
+FeatureLevel LevelOfBody(const AbandonCommand& body) {
+  return HasTakeoverFields(body) ? kLevelOfTakeovers : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const ReportCommand& body) {
+  return body.holder.has_slots() ? kLevelOfTakeovers : kFirstLevel;
 }
 FeatureLevel LevelOfBody(const ExpireCommand& body) {
   return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;

@@ -1,16 +1,47 @@
 #include "server/engine/codec/holder_command_codec.h"
 
+#include <cstdint>
+
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/list_codec.h"
 
 namespace holdfast {
+namespace {
+
+enum AdoptFlag : uint8_t { kAdoptOrLease = 1, kAdoptOnlyOwn = 2 };
+
+}  // namespace
 
 void PutBody(std::string* out, const AbandonCommand& body) {
   field_codec::Put(out, body.grace);
   PutLeases(out, body.leases);
+  if (!HasTakeoverFields(body)) return;
+  PutFixed8(out, body.has_arrived ? 1 : 0);
+  field_codec::Put(out, body.holder);
 }
 bool ReadBody(ByteReader* in, AbandonCommand* body) {
-  return field_codec::Read(in, &body->grace) && ReadLeases(in, &body->leases);
+  if (!field_codec::Read(in, &body->grace) || !ReadLeases(in, &body->leases)) return false;
+  if (in->remaining() == 0) return true;
+  uint8_t flags = 0;
+  if (!field_codec::ReadFlags(in, 1, &flags)) return false;
+  body->has_arrived = flags != 0;
+  return field_codec::Read(in, &body->holder) && HasTakeoverFields(*body);
+}
+
+void PutBody(std::string* out, const AdoptCommand& body) {
+  PutFixed8(out, static_cast<uint8_t>((body.or_lease ? kAdoptOrLease : 0) |
+                                      (body.only_own ? kAdoptOnlyOwn : 0)));
+  field_codec::Put(out, body.holder);
+  field_codec::Put(out, body.run);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, AdoptCommand* body) {
+  uint8_t flags = 0;
+  if (!field_codec::ReadFlags(in, kAdoptOrLease | kAdoptOnlyOwn, &flags)) return false;
+  body->or_lease = (flags & kAdoptOrLease) != 0;
+  body->only_own = (flags & kAdoptOnlyOwn) != 0;
+  return field_codec::Read(in, &body->holder) && field_codec::Read(in, &body->run) &&
+         ReadLeases(in, &body->leases);
 }
 
 void PutBody(std::string* out, const NotifyHolderCommand& body) {

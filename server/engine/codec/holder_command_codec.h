@@ -11,8 +11,15 @@
 
 namespace holdfast {
 
+// True if the command uses the fields of kLevelOfTakeovers.
+inline bool HasTakeoverFields(const AbandonCommand& body) {
+  return body.holder != Holder() || body.has_arrived;
+}
+
 void PutBody(std::string* out, const AbandonCommand& body);
 bool ReadBody(ByteReader* in, AbandonCommand* body);
+void PutBody(std::string* out, const AdoptCommand& body);
+bool ReadBody(ByteReader* in, AdoptCommand* body);
 void PutBody(std::string* out, const NotifyHolderCommand& body);
 bool ReadBody(ByteReader* in, NotifyHolderCommand* body);
 void PutBody(std::string* out, const ReportCommand& body);

@@ -39,22 +39,23 @@ enum MoreJobFlag : uint8_t {
 
 uint8_t MoreFlagsOf(const JobSpec& spec) {
   // Few jobs have any, and tests that pass cost less than the bits.
-  if (spec.dedup_window == LogDuration() && !spec.buried && !spec.past.has_value() &&
+  const bool has_window = spec.dedup_window != LogDuration() || spec.or_queue_window;
+  if (!has_window && !spec.buried && !spec.past.has_value() &&
       spec.dedup_scope == DedupScope::kWindow && spec.on_repeat == OnRepeat::kKeep &&
       spec.keep_seconds == 0 && spec.max_delay == LogDuration()) {
     return 0;
   }
-  return static_cast<uint8_t>((spec.dedup_window == LogDuration() ? 0 : kHasDedupWindow) |
-                              (spec.buried ? kBeginsBuried : 0) |
-                              (spec.past.has_value() ? kHasPast : 0) |
-                              (static_cast<int>(spec.dedup_scope) * kScopeUnit) |
-                              (spec.on_repeat == OnRepeat::kReplace ? kReplacesEarlier : 0) |
-                              (spec.keep_seconds == 0 ? 0 : kHasKeep) |
-                              (spec.max_delay == LogDuration() ? 0 : kHasMaxDelay));
+  return static_cast<uint8_t>(
+      (has_window ? kHasDedupWindow : 0) | (spec.buried ? kBeginsBuried : 0) |
+      (spec.past.has_value() ? kHasPast : 0) | (static_cast<int>(spec.dedup_scope) * kScopeUnit) |
+      (spec.on_repeat == OnRepeat::kReplace ? kReplacesEarlier : 0) |
+      (spec.keep_seconds == 0 ? 0 : kHasKeep) |
+      (spec.max_delay == LogDuration() ? 0 : kHasMaxDelay));
 }
 
 void PutMore(std::string* out, uint8_t more, const JobSpec& job) {
   PutFixed8(out, more);
+  if (job.or_queue_window) Put(out, LogDuration());
   if ((more & kHasDedupWindow) != 0) Put(out, job.dedup_window);
   if ((more & kHasKeep) != 0) Put(out, uint64_t{job.keep_seconds});
   if ((more & kHasMaxDelay) != 0) Put(out, job.max_delay);
@@ -73,13 +74,18 @@ bool ReadPast(ByteReader* in, JobPast* past) {
          Read(in, &past->reserves) && Read(in, &past->timeouts) && Read(in, &past->releases) &&
          Read(in, &past->buries) && Read(in, &past->kicks);
 }
+bool ReadDedupWindow(ByteReader* in, JobSpec* job) {
+  if (!Read(in, &job->dedup_window)) return false;
+  job->or_queue_window = job->dedup_window == LogDuration();
+  return !job->or_queue_window || Read(in, &job->dedup_window);
+}
 bool ReadMore(ByteReader* in, JobSpec* job) {
   uint8_t more = 0;
   if (!in->Fixed8(&more) || more == 0) return false;
   job->buried = (more & kBeginsBuried) != 0;
   job->dedup_scope = static_cast<DedupScope>(more / kScopeUnit % 4);
   if ((more & kReplacesEarlier) != 0) job->on_repeat = OnRepeat::kReplace;
-  return ((more & kHasDedupWindow) == 0 || Read(in, &job->dedup_window)) &&
+  return ((more & kHasDedupWindow) == 0 || ReadDedupWindow(in, job)) &&
          ((more & kHasKeep) == 0 || (Read(in, &job->keep_seconds) && job->keep_seconds != 0)) &&
          ((more & kHasMaxDelay) == 0 ||
           (Read(in, &job->max_delay) && job->max_delay != LogDuration())) &&

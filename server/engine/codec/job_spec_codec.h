@@ -21,6 +21,7 @@ bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload);
 
 inline FeatureLevel LevelOfJobSpec(const JobSpec& spec) {
   if (!spec.restore_key.empty()) return kLevelOfRestoreKeys;
+  if (spec.or_queue_window) return kLevelOfLeastWindows;
   if (spec.dedup_scope == DedupScope::kNaming) return kLevelOfNamingKeys;
   // Generated from queue/model/job_fields.toml (levels). Do not edit.
   if (!spec.group.empty()) return kLevelOfGroups;

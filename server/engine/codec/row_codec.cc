@@ -99,6 +99,7 @@ enum JobField : uint16_t {
 };
 
 // They share a byte with the job's state and its BuriedReason.
+constexpr uint8_t kHasArrived = 0x04;
 constexpr uint8_t kDefersLetter = 0x08;
 constexpr uint8_t kHasLapsed = 0x40;
 constexpr uint8_t kHasOwnTtl = 0x80;
@@ -185,12 +186,11 @@ bool ReadJob(ByteReader* in, Job* job) {
   job->has_own_ttl = (state & kHasOwnTtl) != 0;
   job->has_lapsed = (state & kHasLapsed) != 0;
   job->defers_letter = (state & kDefersLetter) != 0;
-  state &= kHasLapsed - 1 - kDefersLetter;
-  if ((state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
-    return false;
-  }
+  job->has_arrived = (state & kHasArrived) != 0;
+  state &= kHasLapsed - 1 - kDefersLetter - kHasArrived;
   job->state = static_cast<JobState>(state & 0xf);
   job->buried_reason = static_cast<BuriedReason>(state >> 4);
+  if (job->has_arrived && job->state != JobState::kReserved) return false;
   if (!in->Fixed8(&low) || !in->Fixed8(&high)) return false;
   const auto fields = static_cast<uint16_t>(low | high << 8);
   const auto field = [&](JobField bit, auto* v) { return (fields & bit) == 0 || Read(in, v); };
@@ -572,7 +572,7 @@ absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
   out[1] = static_cast<char>(
       static_cast<uint8_t>(job.state) | static_cast<uint8_t>(job.buried_reason) << 4 |
       (job.has_own_ttl ? kHasOwnTtl : 0) | (job.has_lapsed ? kHasLapsed : 0) |
-      (job.defers_letter ? kDefersLetter : 0));
+      (job.defers_letter ? kDefersLetter : 0) | (job.has_arrived ? kHasArrived : 0));
   out[2] = static_cast<char>(fields & 0xff);
   out[3] = static_cast<char>(fields >> 8);
   return static_cast<size_t>(p - out);

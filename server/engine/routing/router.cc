@@ -309,6 +309,10 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
           }
         }
         constexpr CommandRoute kRoute = kTraitsOf<Body>.route;
+        if constexpr (std::is_same_v<Body, AdoptCommand>) {
+          for (const LeaseRef& lease : body.leases)
+            holder_shards_.Note(body.holder, ShardOf(lease));
+        }
         if constexpr (kRoute == CommandRoute::kByLeases) {
           ToShardsOf(command, body, &Body::leases, std::move(done), client);
         } else if constexpr (kRoute == CommandRoute::kByJobIds) {

@@ -15,7 +15,10 @@ Holder HolderRegistry::Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard 
   const uint64_t incarnation =
       leases == LeasesAtClose::kExpire ? outliving_ : incarnation_.load(std::memory_order_relaxed);
   Holder holder = {.node = node_, .incarnation = incarnation, .n = ++last_};
-  if (digest != StreamDigest()) holder.n = Holder::ReportableNumber(digest.value());
+  if (digest != StreamDigest()) {
+    holder.n = heard == EndsHeard::kSlots ? Holder::NumberWithSlots(digest.value())
+                                          : Holder::ReportableNumber(digest.value());
+  }
   if (heard == EndsHeard::kAll) holder.HearAllEnds();
   if (heard == EndsHeard::kSlots) holder.GiveSlots();
   listeners_.emplace(holder.n, std::move(listener));
@@ -64,7 +67,7 @@ bool HolderRegistry::HasOpenHolders() {
 bool HolderRegistry::IsRepeat(const EndedLease& lease) {
   // These are harmless twice, and come in addition to the lease's end.
   if (lease.why >= EndedLease::Why::kCancelling) return false;
-  const std::pair<JobId, LeaseToken> end(lease.job, lease.token);
+  const Ends::value_type end(lease.job, lease.token, lease.holder.n, lease.why);
   if (older_ends_.contains(end) || !recent_ends_.insert(end).second) return true;
   if (recent_ends_.size() == kEndsRemembered) older_ends_ = std::exchange(recent_ends_, {});
   return false;

@@ -18,7 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <thread>
-#include <utility>
+#include <tuple>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
@@ -68,7 +68,8 @@ class HolderRegistry {
     bool closed ABSL_GUARDED_BY(mutex) = false;
     std::atomic<std::thread::id> caller{};  // the thread in which `ended` runs
   };
-  using Ends = absl::flat_hash_set<std::pair<JobId, LeaseToken>>;
+  // An adoption lets one lease end several times: for another Holder::n, or for another reason.
+  using Ends = absl::flat_hash_set<std::tuple<JobId, LeaseToken, uint64_t, EndedLease::Why>>;
 
   bool IsRepeat(const EndedLease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsOfThisRun(const Holder& holder) const {

@@ -1,5 +1,6 @@
 #include "server/engine/shard/holder_registry.h"
 
+#include <cstdint>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -47,6 +48,34 @@ TEST_F(Holders, MayCloseWhenTheyAreToldOfALease) {
   registry_.Notify(LeaseOf(holder, 7));
   registry_.Notify(LeaseOf(holder, 8));
   EXPECT_EQ(calls, 1);
+}
+
+TEST_F(Holders, DigestOfABasicCallGivesAPlainHolderWithSlots) {
+  const uint64_t digest = UINT64_MAX;
+  const Holder call =
+      registry_.Open(LeasesAtClose::kExpire, nullptr, EndsHeard::kSlots, StreamDigest(digest));
+  Holder expected = {NodeId(1), Holder::OutlivingIncarnation(1), Holder::NumberWithSlots(digest)};
+  expected.GiveSlots();
+  EXPECT_EQ(call, expected);
+  EXPECT_TRUE(call.can_be_taken_over());
+  EXPECT_FALSE(call.is_reportable() || call.is_abandoned());
+}
+
+TEST_F(Holders, RepeatNeedsTheSameHolderAndReason) {
+  registry_.ExpectRepeats();
+  EndedLease lease = LeaseOf(Open(), 7);
+  const auto notify_twice = [&] {
+    registry_.Notify(lease);
+    registry_.Notify(lease);
+  };
+  notify_twice();
+  EXPECT_EQ(told_.size(), 1u);
+  lease.why = EndedLease::Why::kSettled;
+  notify_twice();
+  EXPECT_EQ(told_.size(), 2u);
+  lease.holder = Open();
+  notify_twice();
+  EXPECT_EQ(told_.size(), 3u);
 }
 
 }  // namespace

@@ -32,7 +32,11 @@ class Neighbourhood {
     if (IsNear()) lease->token = LeaseToken(1 + prng_->Below(3));
   }
   void Set(Holder* holder) {
-    if (IsNear()) *holder = {NodeId(prng_->Below(3)), 1 + prng_->Below(2), prng_->Below(2)};
+    if (!IsNear()) return;
+    *holder = {NodeId(prng_->Below(3)), 1 + prng_->Below(2), prng_->Below(2)};
+    if (prng_->Chance(2, 3)) return;
+    holder->incarnation = Holder::OutlivingIncarnation(1);
+    holder->GiveSlots();
   }
   void Set(SessionId* session) {
     if (IsNear()) *session = SessionId(1 + prng_->Below(4));

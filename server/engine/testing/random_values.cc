@@ -85,6 +85,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.has_own_ttl = prng_.Chance(1, 8);
   job.has_lapsed = prng_.Chance(1, 8);
   job.defers_letter = prng_.Chance(1, 8);
+  job.has_arrived = job.state == JobState::kReserved && job.last_try;
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -439,6 +440,7 @@ JobSpec RandomValues::Spec(std::string_view payload) {
   // End of generated code.
   job.buried = prng_.Chance(1, 4);
   if (prng_.Chance(1, 16)) job.restore_key = GroupName();
+  job.or_queue_window = prng_.Chance(1, 16);
   if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(4));
   if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
   if (prng_.Chance(1, 4)) {
@@ -533,7 +535,13 @@ CommandBody RandomValues::RowCommand(size_t kind) {
                               static_cast<uint8_t>(prng_.Below(16)), Overrides(), Number()};
   }
   if (kind == 42) return SettlePendingCommand{Leases(), static_cast<PendingAction>(prng_.Below(3))};
-  if (kind == 43) return AbandonCommand{Leases(), Duration()};
+  if (kind == 43) {
+    return AbandonCommand{Leases(), Duration(), prng_.Chance(1, 2) ? AnyHolder() : Holder(),
+                          prng_.Chance(1, 4)};
+  }
+  if (kind == 46) {
+    return AdoptCommand{Leases(), AnyHolder(), Duration(), prng_.Chance(1, 2), prng_.Chance(1, 2)};
+  }
   if (kind == 44) return NotifyHolderCommand{Leases(), AnyHolder()};
   if (kind == 45) {
     const LeaseRefs leases = Leases();

@@ -26,7 +26,7 @@ auto Fields(const JobSpec& v) {
   // Generated from queue/model/job_fields.toml (equality). Do not edit.
   return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.dedup_window, v.buried,
                   v.dedup_scope, v.on_repeat, v.group, v.max_delay, v.keep_seconds, v.past,
-                  v.restore_key, v.payload_size_bytes, v.payload_digest);
+                  v.restore_key, v.or_queue_window, v.payload_size_bytes, v.payload_digest);
   // End of generated code.
 }
 auto Fields(const Job& v) {
@@ -129,7 +129,12 @@ bool SameBody(const SettlePendingCommand& a, const SettlePendingCommand& b) {
   return SameLists(a.leases, b.leases) && a.action == b.action;
 }
 bool SameBody(const AbandonCommand& a, const AbandonCommand& b) {
-  return SameLists(a.leases, b.leases) && a.grace == b.grace;
+  return SameLists(a.leases, b.leases) && a.grace == b.grace && a.holder == b.holder &&
+         a.has_arrived == b.has_arrived;
+}
+bool SameBody(const AdoptCommand& a, const AdoptCommand& b) {
+  return SameLists(a.leases, b.leases) && a.holder == b.holder && a.run == b.run &&
+         a.or_lease == b.or_lease && a.only_own == b.only_own;
 }
 bool SameBody(const NotifyHolderCommand& a, const NotifyHolderCommand& b) {
   return SameLists(a.leases, b.leases) && a.holder == b.holder;
@@ -317,7 +322,7 @@ bool Same(const Job& a, const Job& b) {
          a.is_letter == b.is_letter && a.awaits_outbox == b.awaits_outbox &&
          a.is_oversized == b.is_oversized && a.is_cancelled == b.is_cancelled && a.tie == b.tie &&
          a.has_own_ttl == b.has_own_ttl && a.has_lapsed == b.has_lapsed &&
-         a.defers_letter == b.defers_letter;
+         a.defers_letter == b.defers_letter && a.has_arrived == b.has_arrived;
 }
 bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
 

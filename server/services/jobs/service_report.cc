@@ -43,7 +43,7 @@ class ReportOutcome {
 void HoldfastService::ReportLeases(rpc::Call* call, const v1::ReportLeasesRequest* request,
                                    v1::ReportLeasesResponse*) {
   const std::optional<Holder> holder = HolderOfStreamKey(request->stream_key());
-  if (!holder.has_value()) {
+  if (!holder.has_value() || !holder->is_reportable()) {
     return Refuse(call, {"stream_key", "is not the stream_key of a Work stream's first response"});
   }
   std::vector<std::string> queues;

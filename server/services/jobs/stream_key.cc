@@ -28,7 +28,8 @@ StreamDigest DigestOfStreamSecret(std::string_view secret) {
 std::string StreamKeyOf(std::string secret, const Holder& holder) {
   PutVarint(&secret, holder.node.value());
   PutVarint(&secret, holder.incarnation);
-  PutFixed8(&secret, holder.hears_all_ends() ? 1 : 0);
+  const EndsHeard heard = holder.hears_all_ends() ? EndsHeard::kAll : EndsHeard::kUnsettled;
+  PutFixed8(&secret, static_cast<uint8_t>(holder.has_slots() ? EndsHeard::kSlots : heard));
   return secret;
 }
 
@@ -37,15 +38,19 @@ std::optional<Holder> HolderOfStreamKey(std::string_view key) {
   std::string_view secret;
   uint64_t node = 0;
   Holder holder;
-  uint8_t hears_all_ends = 0;
+  uint8_t heard = 0;
   if (!in.Skip(kStreamSecretBytes, &secret) || !in.Varint(&node) ||
-      !in.Varint(&holder.incarnation) || !in.Fixed8(&hears_all_ends) || !in.Done()) {
+      !in.Varint(&holder.incarnation) || !in.Fixed8(&heard) || !in.Done() ||
+      heard > static_cast<uint8_t>(EndsHeard::kSlots)) {
     return std::nullopt;
   }
   holder.node = NodeId(node);
-  holder.n = Holder::ReportableNumber(DigestOfStreamSecret(secret).value());
-  if (hears_all_ends != 0) holder.HearAllEnds();
-  if (holder.none() || !holder.is_reportable()) return std::nullopt;
+  const uint64_t digest = DigestOfStreamSecret(secret).value();
+  const bool has_slots = heard == static_cast<uint8_t>(EndsHeard::kSlots);
+  holder.n = has_slots ? Holder::NumberWithSlots(digest) : Holder::ReportableNumber(digest);
+  if (heard != static_cast<uint8_t>(EndsHeard::kUnsettled)) holder.HearAllEnds();
+  if (has_slots) holder.GiveSlots();
+  if (holder.none() || !holder.outlives_node()) return std::nullopt;
   return holder;
 }
 

@@ -180,12 +180,12 @@ void Fields(auto& io, Is<BatchOrParent> auto& value) {
 }
 
 void Fields(auto& io, Is<Job> auto& value) {
-  auto& [id, queue, state, buried_reason, last_try, key_scope, defers_letter, flow, priority, epoch,
-         losses, due, created, expires, lease, delay, token, attempts, failures, reserves, timeouts,
-         releases, buries, kicks, payload_size_bytes, payload_digest, holder, current_lease,
-         failure_records, travel, is_letter, awaits_outbox, is_oversized, is_cancelled, tie,
-         has_own_ttl, has_lapsed, charged, group, part_of, keep_seconds, ending, undelivered,
-         needs_target, note_bytes, first_started, started, kin] = value;
+  auto& [id, queue, state, buried_reason, last_try, key_scope, defers_letter, has_arrived, flow,
+         priority, epoch, losses, due, created, expires, lease, delay, token, attempts, failures,
+         reserves, timeouts, releases, buries, kicks, payload_size_bytes, payload_digest, holder,
+         current_lease, failure_records, travel, is_letter, awaits_outbox, is_oversized,
+         is_cancelled, tie, has_own_ttl, has_lapsed, charged, group, part_of, keep_seconds, ending,
+         undelivered, needs_target, note_bytes, first_started, started, kin] = value;
   // No reference can bind to the bit-fields.
   uint32_t keep = keep_seconds;
   uint8_t end = EndingByteOf(value);
@@ -199,13 +199,14 @@ void Fields(auto& io, Is<Job> auto& value) {
   bool is_last_try = last_try;
   constexpr uint32_t kHasLapsed = 1 << 16;
   constexpr uint32_t kDefersLetter = 2 * kHasLapsed;
-  uint32_t flow_marks =
-      PackFlowMarks(flow) | (has_lapsed ? kHasLapsed : 0) | (defers_letter ? kDefersLetter : 0);
+  constexpr uint32_t kHasArrived = 2 * kDefersLetter;
+  uint32_t flow_marks = PackFlowMarks(flow) | (has_lapsed ? kHasLapsed : 0) |
+                        (defers_letter ? kDefersLetter : 0) | (has_arrived ? kHasArrived : 0);
   bool has_flow = flow_marks != 0;
   io(id, queue, state, reason);
   FlagPair(io, is_last_try, has_flow);
   if (has_flow) io(flow_marks);
-  io.Require(has_flow == (flow_marks != 0) && flow_marks < 2 * kDefersLetter);
+  io.Require(has_flow == (flow_marks != 0) && flow_marks < 2 * kHasArrived);
   io(scope, priority, epoch, losses, due, created, expires, lease, delay, token, attempts, failures,
      reserves, timeouts, releases, buries, kicks, payload_size_bytes, payload_digest, holder,
      current_lease, failure_records, travel, marks, charged, group, part_of, keep, end, note_bytes,
@@ -224,6 +225,7 @@ void Fields(auto& io, Is<Job> auto& value) {
     value.has_own_ttl = (marks & kHasOwnTtl) != 0;
     value.has_lapsed = (flow_marks & kHasLapsed) != 0;
     value.defers_letter = (flow_marks & kDefersLetter) != 0;
+    value.has_arrived = (flow_marks & kHasArrived) != 0;
     value.keep_seconds = keep & kKeepBits;
     SetEndingByte(end, &value);
   }
