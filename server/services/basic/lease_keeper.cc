@@ -23,15 +23,6 @@ LogDuration BasicLogDuration(absl::Duration duration) {
   return LogDuration::Micros(absl::ToInt64Microseconds(duration));
 }
 
-std::vector<LeaseRefs> SplitForCommands(const LeaseRefs& leases) {
-  std::vector<LeaseRefs> parts;
-  for (const LeaseRef& lease : leases) {
-    if (parts.empty() || parts.back().size() == kItemsPerCommandMax) parts.emplace_back();
-    parts.back().push_back(lease);
-  }
-  return parts;
-}
-
 // One for each shard that may have jobs of the previous call.
 std::map<uint64_t, ReportCommand> ReportsOf(const BasicSubscription& call, uint32_t shards) {
   std::map<uint64_t, ReportCommand> reports;
@@ -54,16 +45,25 @@ void LeaseKeeper::Open(const Holder& holder, const BasicSubscription& subscripti
                        std::shared_ptr<Engine> callers_engine, ClientKey client) {
   holder_ = holder;
   callers_engine_ = std::move(callers_engine);
-  if (!takes_over()) return;
   Engine* const engine = environment_->engine;
+  shards_ = std::max(engine->Info().shards, 1u);
+  if (!takes_over()) return;
   // A report is not repeated. Without it, the jobs that never arrived return as abandoned.
-  for (auto& [shard, report] : ReportsOf(subscription, std::max(engine->Info().shards, 1u))) {
-    const auto reported = [this](const ExecuteResult& result) { Succeeded(result, 0); };
+  for (auto& [shard, report] : ReportsOf(subscription, shards_)) {
+    const auto reported = [this, shard = shard](const ExecuteResult& result) {
+      Succeeded(shard, result, 0);
+    };
     engine->Execute({.request = {}, .body = std::move(report)},
                     tasks_->Await<ExecuteResult>(reported), client);
   }
   const MonotonicTime now = MonotonicTime::Now();
   for (const LeaseRef& lease : subscription.leases) slots_->Name(lease, now);
+}
+
+absl::Status LeaseKeeper::TakeoverStatus() const {
+  const auto was_reached = [this](uint64_t shard) { return reached_.contains(shard); };
+  return reached_.empty() || std::ranges::any_of(missed_, was_reached) ? failure_
+                                                                       : absl::OkStatus();
 }
 
 void LeaseKeeper::Hear(const EndedLease& notice) {
@@ -89,11 +89,11 @@ void LeaseKeeper::Advance(MonotonicTime now) {
   if (now < next_due()) return;
   if (!keeps_) return SendAbandonment();
   const WorkerSlots::Due due = slots_->TakeDue(now);
-  for (const LeaseRefs& leases : SplitForCommands(due.named)) {
+  for (const LeaseRefs& leases : Split(due.named)) {
     Touch(callers_engine_.get(), leases, AdoptionOf(leases), now);
   }
   for (const auto& [length, all] : due.touches) {
-    for (const LeaseRefs& leases : SplitForCommands(all)) {
+    for (const LeaseRefs& leases : Split(all)) {
       AdoptCommand extension = AdoptionOf(leases);
       extension.only_own = true;
       Touch(environment_->engine, leases,
@@ -115,6 +115,19 @@ MonotonicTime LeaseKeeper::next_due() const {
   return tasks_->awaits() ? kNever : abandon_at_;
 }
 
+std::vector<LeaseRefs> LeaseKeeper::Split(LeaseRefs leases) const {
+  std::ranges::sort(leases, {}, [this](const LeaseRef& lease) { return ShardOf(lease); });
+  std::vector<LeaseRefs> parts;
+  for (const LeaseRef& lease : leases) {
+    if (parts.empty() || parts.back().size() == kItemsPerCommandMax ||
+        ShardOf(parts.back().front()) != ShardOf(lease)) {
+      parts.emplace_back();
+    }
+    parts.back().push_back(lease);
+  }
+  return parts;
+}
+
 AdoptCommand LeaseKeeper::AdoptionOf(const LeaseRefs& leases) const {
   const bool is_default = slots_->run_max() == absl::ZeroDuration();
   return {.leases = leases,
@@ -126,7 +139,7 @@ AdoptCommand LeaseKeeper::AdoptionOf(const LeaseRefs& leases) const {
 void LeaseKeeper::Touch(Engine* engine, const LeaseRefs& leases, CommandBody body,
                         MonotonicTime now) {
   const auto touched = [this, leases, began = now](const ExecuteResult& result) {
-    const bool succeeded = Succeeded(result, leases.size());
+    const bool succeeded = Succeeded(ShardOf(leases.front()), result, leases.size());
     const MonotonicTime answered = MonotonicTime::Now();
     for (size_t i = 0; i < leases.size(); ++i) {
       if (!succeeded) {
@@ -167,7 +180,7 @@ void LeaseKeeper::Judge(const LeaseRef& lease, const Job& job) {
 void LeaseKeeper::SendAbandonment() {
   abandon_at_ = kNever;
   const auto send = [this](const LeaseRefs& all, AbandonCommand command) {
-    for (LeaseRefs& leases : SplitForCommands(all)) {
+    for (LeaseRefs& leases : Split(all)) {
       command.leases = std::move(leases);
       const auto abandoned = [this](const ExecuteResult& result) {
         if (!result.status.ok()) abandon_at_ = MonotonicTime::Now() + kBasicAbandonPause;
@@ -185,8 +198,10 @@ void LeaseKeeper::SendAbandonment() {
        {.leases = {}, .grace = kBasicGrace, .holder = holder, .has_arrived = true});
 }
 
-bool LeaseKeeper::Succeeded(const ExecuteResult& result, size_t items) {
-  if (result.status.ok() && result.outcome.items.size() == items) return has_reached_ = true;
+bool LeaseKeeper::Succeeded(uint64_t shard, const ExecuteResult& result, size_t items) {
+  const bool has_succeeded = result.status.ok() && result.outcome.items.size() == items;
+  (has_succeeded ? reached_ : missed_).insert(shard);
+  if (has_succeeded) return true;
   failure_ = result.status.ok() ? absl::UnavailableError("The shard has rejected the command.")
                                 : result.status;
   return false;

@@ -6,7 +6,11 @@
 #ifndef HOLDFAST_SERVER_SERVICES_BASIC_LEASE_KEEPER_H_
 #define HOLDFAST_SERVER_SERVICES_BASIC_LEASE_KEEPER_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <set>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -29,8 +33,9 @@ class LeaseKeeper {
   // through `callers_engine`. All else is in the node's own name, also after a token has lapsed.
   void Open(const Holder& holder, const BasicSubscription& subscription,
             std::shared_ptr<Engine> callers_engine, ClientKey client);
-  // Not OK if no shard has responded to the takeover.
-  absl::Status takeover_status() const { return has_reached_ ? absl::OkStatus() : failure_; }
+  // Not OK if no shard has responded to the takeover, or if one has done only a part of it. A
+  // stopped shard must not keep the worker from the others.
+  absl::Status TakeoverStatus() const;
   // Not OK: the call must end, so that the worker makes a new one.
   const absl::Status& trouble() const { return trouble_; }
   // Another call has taken one of its leases.
@@ -50,13 +55,16 @@ class LeaseKeeper {
   static constexpr MonotonicTime kNever = MonotonicTime::InfiniteFuture();
 
   bool takes_over() const { return environment_->Has(kLevelOfTakeovers); }
+  uint64_t ShardOf(const LeaseRef& lease) const { return lease.job.value() % shards_; }
+  // Each part is for one shard, and fits into a command.
+  std::vector<LeaseRefs> Split(LeaseRefs leases) const;
   AdoptCommand AdoptionOf(const LeaseRefs& leases) const;
   void Touch(Engine* engine, const LeaseRefs& leases, CommandBody body, MonotonicTime now);
   void Look(const LeaseRef& lease, MonotonicTime now);
   void Judge(const LeaseRef& lease, const Job& job);
   void SendAbandonment();
-  // True if the shards have responded, with so many items.
-  bool Succeeded(const ExecuteResult& result, size_t items);
+  // True if the shard has responded, with so many items.
+  bool Succeeded(uint64_t shard, const ExecuteResult& result, size_t items);
   void Failed(const LeaseRef& lease, WorkerSlots::Step step, MonotonicTime began);
   void Lose(const LeaseRef& lease);
 
@@ -64,9 +72,12 @@ class LeaseKeeper {
   LoopTasks* const tasks_;
   WorkerSlots* const slots_;
   Holder holder_;
+  uint32_t shards_ = 1;
   std::shared_ptr<Engine> callers_engine_;
   bool keeps_ = true;
-  bool has_reached_ = false;
+  // The shards at which a command has succeeded, and failed.
+  std::set<uint64_t> reached_;
+  std::set<uint64_t> missed_;
   bool has_successor_ = false;
   absl::Status failure_;  // the last one
   absl::Status trouble_;

@@ -169,8 +169,7 @@ void ReserveStream::Run(MonotonicTime now) {
   }
   if (phase_ == Phase::kTakingOver) {
     if (tasks_.awaits()) return;
-    // One stopped shard must not keep the worker from the others.
-    const absl::Status status = keeper_.takeover_status();
+    const absl::Status status = keeper_.TakeoverStatus();
     if (!status.ok()) return End(Phase::kExtending, BasicStatusOf(status));
     phase_ = Phase::kRunning;
   }
