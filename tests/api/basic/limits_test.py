@@ -64,9 +64,8 @@ class Limits(unittest.TestCase):
             job_id = node.add(queue=queue, keep_result_seconds=600)
             request = message_type("DeleteRequest")(lease=worker.take().lease, result=result)
             delete(request.SerializeToString(), PATIENCE_S, compression=compression)
-            end = node.basic("Wait", id=job_id, wait_seconds=0)
-            self.assertEqual((end.finished, end.succeeded, end.result), (True, True, b""))
-            self.assertIn("larger than the limit of 256 KiB", end.error)
+            self.assertRegex(node.refusal("Wait", id=job_id, wait_seconds=0),
+                             "is done, but its result was lost: .* limit of 256 KiB")
 
     def test_unread_jobs_count_against_the_limit_and_make_way(self) -> None:
         # A connection may use 40 MiB, and each call takes two jobs of 1 MiB.

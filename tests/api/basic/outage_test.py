@@ -14,22 +14,15 @@ if "IN_OWN_NAMESPACES" not in os.environ:
                            sys.executable, *sys.orig_argv[1:]],
                {**os.environ, "IN_OWN_NAMESPACES": "1", "PATH": os.environ["PATH"] + ":/usr/sbin"})
 
-import h2.connection
-
-from tests.api.basic.basic_node import SERVICE, BasicNode, message_type
+from tests.api.basic.basic_node import BasicNode
+from tests.api.basic.raw_call import RawCall
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run
 from tests.harness.wait import wait_until
 
 
 def basic_worker(node: BasicNode, queue: str) -> socket.socket:
-    frames = h2.connection.H2Connection()
-    frames.initiate_connection()
-    frames.send_headers(1, [(":method", "POST"), (":scheme", "http"), (":authority", "node"),
-                            (":path", f"/{SERVICE}/Reserve"), ("content-type", "application/grpc")])
-    request = message_type("ReserveRequest")(queues=[queue]).SerializeToString()
-    frames.send_data(1, len(request).to_bytes(5, "big") + request, end_stream=True)
-    return node.send(frames.data_to_send(), "grpc")
+    return RawCall(node, queues=[queue]).socket
 
 
 def beanstalk_worker(node: BasicNode, queue: str) -> socket.socket:
