@@ -19,6 +19,7 @@
 #include "server/api/failure.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_ref.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 
@@ -26,7 +27,7 @@ namespace holdfast {
 struct BasicLease {
   LeaseRef ref = {};
   uint64_t attempt = 0;
-  Holder holder = {};  // of the Reserve call: it has slots, and outlives its node
+  Holder holder = {};  // of the Reserve call that sent the job. Another may have taken it over
   // Only for errors and the log. A client can forge it, so the caller's scope still applies.
   std::string_view queue = {};
 };
@@ -45,22 +46,35 @@ Violation ToSettlement(const basic::v1::DeleteRequest& request, BasicSettlement*
 Violation ToSettlement(const basic::v1::FailRequest& request, std::string_view worker,
                        BasicSettlement* out);
 
+// ReserveResponse.call. REQUIRES: `holder` has slots, and was opened with the secret's digest.
+std::string BasicCallText(std::string secret, const Holder& holder);
+
 struct BasicSubscription {
   std::vector<std::string> queues = {};
   uint32_t slots = 1;
-  absl::Duration run_max = {};  // 0: the default
-  Holder previous = {};         // of the call that this one takes over from
-  LeaseRefs leases = {};        // distinct
+  absl::Duration run_max = {};                  // 0: the default
+  Holder previous = {};                         // of the call that this one takes over from
+  LeaseRefs leases = {};                        // distinct
   std::vector<std::string> leased_queues = {};  // those of `leases`, distinct
   bool is_stopping = false;
 };
 Violation ToSubscription(const basic::v1::ReserveRequest& request, BasicSubscription* out);
 
-Violation EncodeEnqueue(const basic::v1::EnqueueRequest& request, size_t body_bytes_max,
+struct BasicEnqueueTerms {
+  size_t body_bytes_max = 0;
+  bool has_least_windows = true;  // the cluster has kLevelOfLeastWindows
+};
+// A violation leaves `out` unspecified.
+Violation EncodeEnqueue(const basic::v1::EnqueueRequest& request, const BasicEnqueueTerms& terms,
                         std::optional<EnqueueEncoder>* out);
+Violation EncodeEnqueue(const basic::v1::EnqueueManyRequest& request,
+                        const BasicEnqueueTerms& terms, std::optional<EnqueueEncoder>* out);
+
+Violation ToJobWait(const basic::v1::WaitRequest& request, JobWait* out);
 
 // DATA_LOSS if the payload is damaged.
-absl::Status FillBasicJob(const Grant& grant, const PayloadRef& payload, basic::v1::Job* out);
+absl::Status FillBasicJob(const Grant& grant, const PayloadRef& payload, const WallShift& shift,
+                          basic::v1::Job* out);
 
 }  // namespace holdfast
 

@@ -6,6 +6,7 @@
 #include "base/warnings/warning_table.h"
 #include "server/auth/caller.h"
 #include "server/engine/warning_log.h"
+#include "server/services/basic/reserve_stream.h"
 #include "server/services/calls/unary.h"
 
 namespace holdfast {
@@ -26,13 +27,41 @@ std::optional<FailureCause> EndOfAttempt(const JobView& view, uint64_t attempt) 
   return end;
 }
 
-constexpr char kSettledByFail[] = "Fail has settled it already. Call only one of Delete and Fail";
+// The token of the job's last hand-out that was not given back.
+uint64_t LastDeliveredToken(const Job& job) {
+  return job.token.value() - (job.state == JobState::kReserved ? 0 : job.undelivered);
+}
 
-std::string ObstacleOfLateSettlement(const Job& job) {
+// Why the shard has rejected a late settlement. The recovery of a shard leaves no mark on a job, so
+// it is the cause that remains.
+std::string ObstacleOfLateSettlement(const JobView& view, const BasicSettlement& settlement) {
+  constexpr char kByFail[] = "Fail has settled it already. Call only one of Delete and Fail";
+  constexpr char kRestored[] =
+      "the job was restored from a backup or replica, so its work may be done twice";
+  const Job& job = view.job;
+  const BasicLease& lease = settlement.lease;
+  // A restore raises tokens by far more than hand-outs can. An older backup has a lower one.
+  if (job.token.value() - lease.ref.token.value() >= uint64_t{1} << 31) return kRestored;
+  const std::optional<FailureCause> end = EndOfAttempt(view, lease.attempt);
+  // A job without attempts does not count the hand-outs that were given back.
+  const bool has_never_arrived = job.attempts == 0 && !job.has_lapsed && !end.has_value();
+  if (has_never_arrived || LastDeliveredToken(job) < lease.ref.token.value()) {
+    return "the job was given back as never received, so its work may be done twice. A call with "
+           "previous_call must name every job of that call in leases";
+  }
+  const bool is_delete = std::holds_alternative<DeleteCommand>(settlement.body);
+  if (is_delete && (end == FailureCause::kFailed || end == FailureCause::kBuried)) return kByFail;
   if (job.state == JobState::kBuried) {
     return absl::StrCat("it is buried. See holdfast why ", job.id.value());
   }
-  return "it was handed out again, so its work may be done twice";
+  if (LastDeliveredToken(job) > lease.ref.token.value()) {
+    return "it was handed out again, so its work may be done twice";
+  }
+  if (job.attempts == 0) return "it was buried and then kicked, so its work may be done twice";
+  if (!is_delete || job.has_lapsed) return kRestored;
+  // A late Fail, and one with no_fault, leave no record.
+  if (end.has_value() || job.state == JobState::kDelayed) return kByFail;
+  return job.releases == 0 ? kRestored : "Fail has settled it already, or its shard was recovered";
 }
 
 Failure LateSettlementFailure(const LeaseRef& lease, const std::string& obstacle) {
@@ -53,8 +82,12 @@ void SettleCall::Start(const CallEnvironment& environment, rpc::Call* call,
   auto* const self =
       new SettleCall(auth::EngineOf(call, environment.engine).get(), call, std::move(settlement));
   self->knows_lapses_ = environment.Has(kLevelOfLapsedLeases);
-  if (!self->settlement_.is_last) return self->Settle();
-  self->Execute(NotifyHolderCommand{.leases = {self->settlement_.lease.ref}}, &SettleCall::Settle);
+  const BasicLease& lease = self->settlement_.lease;
+  if (self->settlement_.is_last) {
+    return self->Execute(NotifyHolderCommand{.leases = {lease.ref}}, &SettleCall::Settle);
+  }
+  ReserveStream::ExpectSettlement(lease.holder, lease.ref);
+  self->Settle();
 }
 
 void SettleCall::Execute(const CommandBody& body, Step next) {
@@ -72,34 +105,36 @@ void SettleCall::Settle(OutcomeCode) { Execute(settlement_.body, &SettleCall::Se
 void SettleCall::Settled(OutcomeCode code) {
   if (code == OutcomeCode::kOk) return Finish();
   if (code != OutcomeCode::kLeaseInvalid) return LookForLetter();
+  ReadJob(&SettleCall::SettleLate);
+}
+
+void SettleCall::ReadJob(void (SettleCall::*next)(const JobView&)) {
+  const auto done = [this, next](const JobResult& found) {
+    if (!found.status.ok()) {
+      failure_ = FailureOf(found.status);
+      return Finish();
+    }
+    found.jobs.empty() ? LookForLetter() : (this->*next)(found.jobs.front());
+  };
   engine_->Ask(JobQuery{.job = settlement_.lease.ref.job,
                         .failures_max = kKeptFailureRecords,
                         .with_payload = false},
-               [this](const JobResult& found) { SettleLate(found); });
+               done);
 }
 
-void SettleCall::SettleLate(const JobResult& found) {
-  if (!found.status.ok()) {
-    failure_ = FailureOf(found.status);
-    return Finish();
-  }
-  if (found.jobs.empty()) return LookForLetter();
+void SettleCall::SettleLate(const JobView& view) {
   const LeaseRef& lease = settlement_.lease.ref;
-  const JobView& view = found.jobs.front();
   const std::optional<FailureCause> end = EndOfAttempt(view, settlement_.lease.attempt);
   // A job can still be reserved for a moment after its lease has ended.
   has_expired_ = (view.job.state == JobState::kReserved && view.job.token == lease.token) ||
                  end == FailureCause::kLeaseExpired || end == FailureCause::kWorkerLost;
-  obstacle_ = ObstacleOfLateSettlement(view.job);
   // A Fail with no_fault leaves no record.
-  const bool was_failed = end == FailureCause::kFailed || end == FailureCause::kBuried ||
-                          (!has_expired_ && view.job.token == lease.token);
+  const bool was_failed =
+      end == FailureCause::kFailed || end == FailureCause::kBuried ||
+      (!has_expired_ && !view.job.has_lapsed && IsLatestToken(view.job, lease.token));
   CommandBody& body = settlement_.body;
   if (auto* const deletion = std::get_if<DeleteCommand>(&body)) {
     // A Delete in a finally block would drop the retry.
-    const bool was_failed_late = knows_lapses_ && view.job.state != JobState::kReserved &&
-                                 !view.job.has_lapsed && IsLatestToken(view.job, lease.token);
-    if (was_failed || was_failed_late) obstacle_ = kSettledByFail;
     if (was_failed && !knows_lapses_) return SettledLate(OutcomeCode::kLeaseInvalid);
     deletion->accepts_lapsed = knows_lapses_;
     if (!knows_lapses_) deletion->rule = LeaseRule::kLatest;
@@ -116,7 +151,13 @@ void SettleCall::SettleLate(const JobResult& found) {
 void SettleCall::SettledLate(OutcomeCode code) {
   if (has_expired_) NoteWarning(kWarnSettledLate, settlement_.lease.queue);
   if (code == OutcomeCode::kJobNotFound) return LookForLetter();
-  if (code != OutcomeCode::kOk) failure_ = LateSettlementFailure(settlement_.lease.ref, obstacle_);
+  // The job may have changed since the first read.
+  code == OutcomeCode::kOk ? FreeSlot() : ReadJob(&SettleCall::Reject);
+}
+
+void SettleCall::Reject(const JobView& view) {
+  failure_ =
+      LateSettlementFailure(settlement_.lease.ref, ObstacleOfLateSettlement(view, settlement_));
   FreeSlot();
 }
 

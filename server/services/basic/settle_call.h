@@ -14,7 +14,6 @@
 #define HOLDFAST_SERVER_SERVICES_BASIC_SETTLE_CALL_H_
 
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "rpc/call.h"
@@ -27,6 +26,7 @@ namespace holdfast {
 
 class SettleCall {
  public:
+  // REQUIRES: this runs on the call's loop.
   static void Start(const CallEnvironment& environment, rpc::Call* call,
                     BasicSettlement settlement);
 
@@ -38,11 +38,14 @@ class SettleCall {
 
   // Passes the code of the command's only item to `next`, or fails the call.
   void Execute(const CommandBody& body, Step next);
+  // Passes the job to `next`, unless it is gone or the read fails.
+  void ReadJob(void (SettleCall::*next)(const JobView&));
 
   void Settle(OutcomeCode = {});
   void Settled(OutcomeCode code);
-  void SettleLate(const JobResult& found);
+  void SettleLate(const JobView& view);
   void SettledLate(OutcomeCode code);
+  void Reject(const JobView& view);
   void LookForLetter();
   void FreeSlot();
   void Finish(OutcomeCode = {});
@@ -50,7 +53,6 @@ class SettleCall {
   Engine* const engine_;
   rpc::Call* const call_;
   BasicSettlement settlement_;
-  std::string obstacle_;       // why a late settlement would not count
   bool knows_lapses_ = false;  // the cluster has kLevelOfLapsedLeases
   bool has_expired_ = false;
   std::optional<Failure> failure_;

@@ -4,6 +4,8 @@
 // A call with a key waits by id too. It looks up the key first, and again if it loses track of the
 // job. Each further step needs a job to end, and the call's deadline bounds them all.
 
+#include "server/services/jobs/wait_call.h"
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -72,14 +74,17 @@ class WaitCall final : private rpc::Observer, private LastingCall {
  public:
   // `key` is nullptr if `wait` names the job.
   WaitCall(CallEnvironment environment, rpc::Call* call, JobWait wait, const v1::JobKey* key,
-           v1::WaitForJobResponse* response)
+           WaitResponder respond)
       : environment_(std::move(environment)),
         call_(call),
         client_(ClientOf(call)),
         key_(key),
         deadline_(MonotonicTime::Now() + wait.wait),
         wait_(std::move(wait)),
-        response_(response) {}
+        respond_(std::move(respond)) {}
+
+  // REQUIRES: Begin comes later, and there is no key.
+  void RequireRecord() { must_check_record_ = true; }
 
   void Begin() {
     call_->Observe(this);
@@ -87,6 +92,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
     if (!(wait_.wait > absl::ZeroDuration() ? calls->Enter(this) : calls->EnterBriefly(this))) {
       return call_->Finish(DrainingFailure().ToGrpc());
     }
+    if (must_check_record_) wait_.wait = absl::ZeroDuration();
     key_ == nullptr ? Wait() : LookUp();
   }
 
@@ -130,6 +136,13 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   }
 
   void WaitEnded(JobResult result) {
+    if (std::exchange(must_check_record_, false) && !result.jobs.empty()) {
+      const JobView& view = result.jobs.front();
+      const bool goes_on = view.job.ending == Ending::kNone && view.job.state != JobState::kBuried;
+      if (goes_on && view.keeps_record && TimeLeft() > absl::ZeroDuration()) {
+        return Follow(view.job.id);
+      }
+    }
     if (key_ == nullptr || !result.status.ok()) return Answered(std::move(result));
     // A job that is gone, or whose end was missed, may have been replaced.
     if (result.jobs.empty()) return LookUp();
@@ -147,9 +160,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   void Answered(JobResult result) {
     if (!result.status.ok()) return call_->Finish(FailureOfWait(result.status).ToGrpc());
     if (result.jobs.empty() && if_gone_ == nullptr) {
-      const Failure missing =
-          key_ == nullptr ? FailureOf(OutcomeCode::kJobNotFound) : UnknownKeyFailure(*key_);
-      return call_->Finish(missing.ToGrpc());
+      return call_->Finish(respond_(nullptr, result.now));
     }
     JobView& view = result.jobs.empty() ? *if_gone_ : result.jobs.front();
     if (view.note.has_value() && view.note->as_result().value.size() > WaitTurns::kLargeBytes &&
@@ -158,8 +169,7 @@ class WaitCall final : private rpc::Observer, private LastingCall {
       if_gone_ = WithLostResult(view, &*view.note);
       if (!TurnsOfProcess().Begin(client_, [this, job = view.job.id] { ReadAgain(job); })) return;
     }
-    FillAwaitedJob(view, result.now, environment_.wall_shift.Now(), response_->mutable_job());
-    call_->Finish(grpc::Status::OK);
+    call_->Finish(respond_(&view, result.now));
   }
 
   void ReadAgain(JobId job) {
@@ -210,7 +220,8 @@ class WaitCall final : private rpc::Observer, private LastingCall {
   const v1::JobKey* const key_;
   const MonotonicTime deadline_;
   JobWait wait_;  // the latest
-  v1::WaitForJobResponse* const response_;
+  const WaitResponder respond_;
+  bool must_check_record_ = false;    // the first wait only reads the job
   std::unique_ptr<JobView> if_gone_;  // the answer if a further read finds nothing
   bool needs_turn_ = false;           // written before Finish, read in OnDone
   bool cancelled_ = false;            // used only on the call's loop
@@ -222,12 +233,28 @@ class WaitCall final : private rpc::Observer, private LastingCall {
 
 }  // namespace
 
+void WaitForRecord(CallEnvironment environment, rpc::Call* call, JobWait wait,
+                   WaitResponder respond) {
+  auto* const waiting =
+      new WaitCall(std::move(environment), call, std::move(wait), nullptr, std::move(respond));
+  waiting->RequireRecord();
+  waiting->Begin();
+}
+
 void HoldfastService::WaitForJob(rpc::Call* call, const v1::WaitForJobRequest* request,
                                  v1::WaitForJobResponse* response) {
   JobWait wait;
   if (const Violation violation = ReadJobWait(*request, &wait)) return Refuse(call, *violation);
   const v1::JobKey* const key = request->has_key() ? &request->key() : nullptr;
-  auto* const waiting = new WaitCall(EnvironmentOf(call), call, std::move(wait), key, response);
+  const auto respond = [this, key, response](const JobView* view, LogTime now) {
+    if (view == nullptr) {
+      return (key == nullptr ? FailureOf(OutcomeCode::kJobNotFound) : UnknownKeyFailure(*key))
+          .ToGrpc();
+    }
+    FillAwaitedJob(*view, now, environment_.wall_shift.Now(), response->mutable_job());
+    return grpc::Status();
+  };
+  auto* const waiting = new WaitCall(EnvironmentOf(call), call, std::move(wait), key, respond);
   waiting->Begin();
 }
 
