@@ -74,6 +74,20 @@ GoldenLines GoldenLevel10Commands() {
   JobSpec restored;
   restored.restore_key = "r";
   lines.emplace_back("command.enqueue_restored", GoldenGuardedEnqueue({}, restored));
+  JobSpec least;
+  least.dedup_window = LogDuration::Seconds(300);
+  least.or_queue_window = true;
+  lines.emplace_back("command.enqueue_least_window", GoldenGuardedEnqueue({}, least));
+
+  Holder call = {NodeId(3), Holder::OutlivingIncarnation(1), 7};
+  call.GiveSlots();
+  const LogDuration time = LogDuration::Seconds(30);
+  add("abandon_arrived", AbandonCommand{leases, time, call, /*has_arrived=*/true});
+  add("adopt_or_lease",
+      AdoptCommand{.leases = leases, .holder = call, .run = time, .or_lease = true});
+  add("adopt_only_own",
+      AdoptCommand{.leases = leases, .holder = call, .run = time, .only_own = true});
+  add("report_takeover", ReportCommand{"mail", call, {leases.front()}});
   return lines;
 }
 
@@ -82,6 +96,9 @@ GoldenLines GoldenLevel10Rows(const Job& plain) {
   lapsed.has_lapsed = true;
   Job deferring = plain;
   deferring.defers_letter = true;
+  Job arrived = plain;
+  arrived.state = JobState::kReserved;
+  arrived.has_arrived = true;
   QueueRecord extending;
   extending.retiming.Mutable().only_extends = true;
   QueueRecord cancelling;
@@ -103,6 +120,7 @@ GoldenLines GoldenLevel10Rows(const Job& plain) {
   return {
       {"row.job_lapsed", EncodeJobRow(lapsed)},
       {"row.job_deferring_letter", EncodeJobRow(deferring)},
+      {"row.job_arrived", EncodeJobRow(arrived)},
       {"row.queue_extending_ttl", EncodeQueueRow(extending)},
       {"row.queue_cancel_mode_now", EncodeQueueRow(cancelling)},
       {"row.dedup_content", EncodeDedupRow(held)},
