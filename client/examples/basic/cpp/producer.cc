@@ -7,7 +7,7 @@
 #include "nodes.h"
 
 int main(int argc, char** argv) {
-  Nodes nodes;
+  const auto queue = Connect();
   std::random_device random;
   for (int i = 2; i < argc; ++i) {
     pb::EnqueueRequest request;
@@ -16,7 +16,7 @@ int main(int argc, char** argv) {
     // With this key, a repeat adds no second job.
     for (int part = 0; part < 4; ++part) *request.mutable_dedup_key() += std::to_string(random());
     pb::EnqueueResponse response;
-    const grpc::Status status = nodes.Call(&pb::JobQueue::Stub::Enqueue, request, &response);
+    const grpc::Status status = Call(*queue, &pb::JobQueue::Stub::Enqueue, request, &response);
     if (!status.ok()) {
       std::cerr << status.error_message() << '\n';
       return 1;

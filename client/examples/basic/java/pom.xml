@@ -24,6 +24,13 @@
       <version>${grpc.version}</version>
     </dependency>
     <dependency>
+      <!-- Without this, gRPC ignores healthCheckConfig. -->
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-services</artifactId>
+      <version>${grpc.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-stub</artifactId>
       <version>${grpc.version}</version>

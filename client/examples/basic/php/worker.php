@@ -1,6 +1,6 @@
 <?php
 
-// Handles jobs until SIGTERM: worker.php QUEUE
+// Handles one job at a time until SIGTERM: worker.php QUEUE...
 
 use Holdfast\Basic\V1\{DeleteRequest, FailRequest, Job, ReserveRequest};
 
@@ -15,13 +15,9 @@ function handle(Job $job): void
     echo "finished {$job->getId()}\n";
 }
 
-/** Handles a job and settles it. Exits afterwards if SIGTERM has arrived. */
-function run(Nodes $nodes, Job $job): void
+/** Handles a job and settles it. SIGTERM can set $stop meanwhile. */
+function run(Nodes $nodes, Job $job, bool &$stop): void
 {
-    $stopping = false;
-    pcntl_signal(SIGTERM, function () use (&$stopping) {
-        $stopping = true;
-    });
     try {
         handle($job);
         [$method, $request] = ['Delete', new DeleteRequest()];
@@ -29,30 +25,42 @@ function run(Nodes $nodes, Job $job): void
         [$method, $request] = ['Fail', new FailRequest(['error' => mb_scrub((string) $error)])];
     }
     try {
-        // With `last`, a stopping worker gets no further job.
-        $nodes->call($method, $request->setLease($job->getLease())->setLast($stopping));
+        $nodes->call($method, $request->setLease($job->getLease())->setLast($stop));
     } catch (RuntimeException $error) {
         if ($error->getCode() !== Grpc\STATUS_ABORTED) {
             throw $error;
         }
         error_log("too late: {$error->getMessage()}");
     }
-    // PHP runs no signal handler while it waits for a job, so let the signal end an idle worker.
-    pcntl_signal(SIGTERM, SIG_DFL);
-    if ($stopping) {
-        exit;
-    }
 }
 
+$stop = false;
 pcntl_async_signals(true);
+pcntl_signal(SIGTERM, function () use (&$stop) {
+    $stop = true;
+});
 $nodes = new Nodes();
+// The worker holds no job between two calls. So each call names no leases, and returns whatever the
+// one before had sent in vain.
 $request = new ReserveRequest(['queues' => array_slice($argv, 1)]);
-$nodes->repeat(function ($client, $metadata) use ($nodes, $request) {
-    $call = $client->Reserve($request, $metadata);
+while (!$stop) {
+    $call = $nodes->queue->Reserve($request, $nodes->metadata);
     foreach ($call->responses() as $response) {
+        $request->setPreviousCall($response->getCall());
         foreach ($response->getJobs() as $job) {
-            run($nodes, $job);
+            // A call without a name cannot give its job back.
+            if (!$stop || $response->getCall() === '') {
+                run($nodes, $job, $stop);
+            }
+        }
+        if ($stop) {
+            $call->cancel();
+            break 2;
         }
     }
-    return [null, $call->getStatus()];
-});
+    Nodes::pauseOrThrow($call->getStatus());
+}
+if ($request->getPreviousCall() !== '') {
+    $call = $nodes->queue->Reserve($request->setStopping(true), $nodes->metadata, ['timeout' => 15_000_000]);
+    iterator_count($call->responses()); // Waits for the call's end.
+}

@@ -6,10 +6,9 @@ require 'securerandom'
 require 'nodes'
 
 $stdout.sync = true
-nodes = Nodes.new
 queue, *bodies = ARGV
 bodies.each do |body|
   # With this key, a repeat adds no second job.
   request = V1::EnqueueRequest.new(queue: queue, body: body.b, dedup_key: SecureRandom.uuid)
-  puts "added #{nodes.call(:enqueue, request).id}"
+  puts "added #{Nodes.call(:enqueue, request).id}"
 end

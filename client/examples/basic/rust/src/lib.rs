@@ -1,5 +1,6 @@
 //! Connects to Holdfast's nodes, and moves to the next one after an error.
 
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::{env, fs, time::Duration};
 
 use tokio::time::{sleep, timeout};
@@ -17,6 +18,7 @@ pub type Client = job_queue_client::JobQueueClient<Channel>;
 pub struct Nodes {
     clients: Vec<Client>,
     metadata: MetadataMap,
+    turn: AtomicUsize,
 }
 
 impl Nodes {
@@ -32,7 +34,8 @@ impl Nodes {
             };
             // Without pings, a worker would wait at a frozen node forever.
             let endpoint = endpoint.http2_keep_alive_interval(Duration::from_secs(10));
-            nodes.clients.push(Client::new(endpoint.connect_lazy()));
+            let client = Client::new(endpoint.connect_lazy()).max_decoding_message_size(usize::MAX);
+            nodes.clients.push(client);
         }
         if let Ok(token) = env::var("QUEUE_TOKEN") {
             let header = format!("Bearer {token}").parse()?;
@@ -41,41 +44,61 @@ impl Nodes {
         Ok(nodes)
     }
 
-    /// Repeats a call until Holdfast responds. The timeout covers only the start of a stream.
-    pub async fn call<In: Clone, Out>(
-        &mut self,
+    pub fn count(&self) -> usize {
+        self.clients.len()
+    }
+
+    /// Names the node that is in use, for `call_once` and `fail_over`.
+    pub fn turn(&self) -> usize {
+        self.turn.load(Relaxed)
+    }
+
+    /// The timeout covers only the start of a stream.
+    pub async fn call_once<In, Out, Call: Future<Output = Result<Response<Out>, Status>>>(
+        &self,
+        turn: usize,
         message: In,
-        method: impl AsyncFn(&mut Client, Request<In>) -> Result<Response<Out>, Status>,
+        method: impl Fn(Client, Request<In>) -> Call,
     ) -> Result<Out, Status> {
-        loop {
-            let mut request = Request::new(message.clone());
-            *request.metadata_mut() = self.metadata.clone();
-            let call = method(&mut self.clients[0], request);
-            let status = match timeout(Duration::from_secs(15), call).await {
-                Ok(Ok(response)) => return Ok(response.into_inner()),
-                Ok(Err(status)) => status,
-                Err(_) => Status::deadline_exceeded("no response"),
-            };
-            self.fail_over(status).await?;
+        let mut request = Request::new(message);
+        *request.metadata_mut() = self.metadata.clone();
+        let call = method(self.clients[turn % self.count()].clone(), request);
+        match timeout(Duration::from_secs(15), call).await {
+            Ok(response) => response.map(Response::into_inner),
+            Err(_) => Err(Status::deadline_exceeded("no response")),
         }
     }
 
-    /// Moves to the next node, or returns the error if a repeat cannot help.
-    pub async fn fail_over(&mut self, status: Status) -> Result<(), Status> {
+    /// Repeats Enqueue, Delete or Fail until it succeeds or its error is final.
+    pub async fn call<In: Clone, Out, Call: Future<Output = Result<Response<Out>, Status>>>(
+        &self,
+        message: In,
+        method: impl Fn(Client, Request<In>) -> Call + Copy,
+    ) -> Result<Out, Status> {
+        loop {
+            let turn = self.turn();
+            let status = match self.call_once(turn, message.clone(), method).await {
+                Ok(response) => return Ok(response),
+                Err(status) => status,
+            };
+            self.fail_over(turn, status).await?;
+        }
+    }
+
+    /// Leaves the node at which a call has failed, or returns the error if it is final.
+    pub async fn fail_over(&self, turn: usize, status: Status) -> Result<(), Status> {
         use Code::{Aborted, InvalidArgument, NotFound, PermissionDenied, Unauthenticated};
-        let rejections = [
-            Aborted,
-            InvalidArgument,
-            NotFound,
-            PermissionDenied,
-            Unauthenticated,
-        ];
+        let rejected = matches!(
+            status.code(),
+            Aborted | InvalidArgument | NotFound | PermissionDenied | Unauthenticated
+        );
         // A proxy can send these codes too, but only Holdfast adds details.
-        if rejections.contains(&status.code()) && !status.details().is_empty() {
+        if rejected && !status.details().is_empty() {
             return Err(status);
         }
-        eprintln!("trying the next node after {status}");
-        self.clients.rotate_left(1);
+        eprintln!("trying again after {status}");
+        // Calls that fail together move on by only one node.
+        self.turn.fetch_max(turn + 1, Relaxed);
         sleep(Duration::from_secs(1)).await;
         Ok(())
     }

@@ -7,7 +7,7 @@ use uuid::Uuid;
 async fn main() -> Result<(), Error> {
     let mut arguments = std::env::args().skip(1);
     let queue = arguments.next().ok_or("usage: producer QUEUE BODY...")?;
-    let mut nodes = Nodes::from_env()?;
+    let nodes = Nodes::from_env()?;
     for body in arguments {
         let request = EnqueueRequest {
             queue: queue.clone(),
@@ -15,7 +15,8 @@ async fn main() -> Result<(), Error> {
             dedup_key: Uuid::new_v4().to_string(), // With this key, a repeat adds no second job.
             ..Default::default()
         };
-        println!("added {}", nodes.call(request, Client::enqueue).await?.id);
+        let enqueue = |mut client: Client, request| async move { client.enqueue(request).await };
+        println!("added {}", nodes.call(request, enqueue).await?.id);
     }
     Ok(())
 }

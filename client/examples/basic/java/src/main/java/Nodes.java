@@ -8,7 +8,10 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
+import io.grpc.NameResolverRegistry;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.protobuf.StatusProto;
@@ -17,18 +20,29 @@ import io.holdfast.basic.v1.JobQueueGrpc;
 import io.holdfast.basic.v1.JobQueueGrpc.JobQueueBlockingStub;
 import java.io.File;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 
-/** Connects to Holdfast's nodes, and moves to the next one after an error. Not thread-safe. */
+/** Connects to Holdfast's nodes. gRPC sends each call to a healthy one. Thread-safe. */
 final class Nodes {
-  interface Call<T> {
-    T run(JobQueueBlockingStub stub) throws InterruptedException;
-  }
+  private static final Set<Status.Code> FINAL =
+      Set.of(ABORTED, INVALID_ARGUMENT, NOT_FOUND, PERMISSION_DENIED, UNAUTHENTICATED);
+  private static final Map<String, ?> RETRIES =
+      Map.of(
+          "maxAttempts", 5.0,
+          "initialBackoff", "0.2s",
+          "maxBackoff", "1s",
+          "backoffMultiplier", 2.0,
+          "retryableStatusCodes", List.of("UNAVAILABLE"));
+  private static final Map<String, ?> CONFIG =
+      Map.of(
+          "loadBalancingConfig", List.of(Map.of("round_robin", Map.of())),
+          "healthCheckConfig", Map.of("serviceName", ""),
+          "methodConfig", List.of(Map.of("name", List.of(Map.of()), "retryPolicy", RETRIES)));
 
-  private final List<JobQueueBlockingStub> stubs = new ArrayList<>();
+  private final ManagedChannel channel;
 
   Nodes() throws IOException {
     ChannelCredentials security = InsecureChannelCredentials.create();
@@ -41,39 +55,52 @@ final class Nodes {
       var key = Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
       headers.put(key, "Bearer " + System.getenv("QUEUE_TOKEN"));
     }
-    for (var address : System.getenv().getOrDefault("QUEUE_NODES", "127.0.0.1:7400").split(",")) {
-      var channel =
-          Grpc.newChannelBuilder(address, security)
-              // Without pings, a worker would wait at a frozen node forever.
-              .keepAliveTime(10, SECONDS)
-              .keepAliveWithoutCalls(true)
-              .intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
-      stubs.add(JobQueueGrpc.newBlockingStub(channel.build()));
+    String target = System.getenv().getOrDefault("QUEUE_NODES", "127.0.0.1:7400");
+    if (target.contains(",")) {
+      NameResolverRegistry.getDefaultRegistry().register(new NodeList());
+      target = "nodes:///" + target.replace("[", "%5B").replace("]", "%5D");
     }
+    channel =
+        Grpc.newChannelBuilder(target, security)
+            .defaultServiceConfig(CONFIG)
+            .maxInboundMessageSize(Integer.MAX_VALUE)
+            // Without pings, a worker would wait at a frozen node forever.
+            .keepAliveTime(10, SECONDS)
+            .keepAliveWithoutCalls(true)
+            .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
+            .build();
   }
 
-  /** Runs the call at one node after another, until it returns or Holdfast rejects it. */
-  <T> T repeat(Call<T> call) throws InterruptedException {
-    var rejections =
-        Set.of(ABORTED, INVALID_ARGUMENT, NOT_FOUND, PERMISSION_DENIED, UNAUTHENTICATED);
+  JobQueueBlockingStub queue() {
+    return JobQueueGrpc.newBlockingStub(channel);
+  }
+
+  /** A proxy can send these codes too, but only Holdfast adds details. */
+  static boolean isFinal(StatusRuntimeException error) {
+    return FINAL.contains(error.getStatus().getCode())
+        && StatusProto.fromThrowable(error).getDetailsCount() > 0;
+  }
+
+  void pauseAfter(StatusRuntimeException error) throws InterruptedException {
+    System.err.println("trying again after " + error.getMessage());
+    channel.resetConnectBackoff(); // It would grow to two minutes.
+    SECONDS.sleep(1);
+  }
+
+  /**
+   * Repeats Enqueue, Delete or Fail until it succeeds or its error is final. gRPC's own retries
+   * cover only a short fault.
+   */
+  <T> T call(Function<JobQueueBlockingStub, T> call) throws InterruptedException {
     while (true) {
       try {
-        return call.run(stubs.get(0));
+        return call.apply(queue().withDeadlineAfter(15, SECONDS));
       } catch (StatusRuntimeException error) {
-        // A proxy can send these codes too, but only Holdfast adds details.
-        if (rejections.contains(error.getStatus().getCode())
-            && StatusProto.fromThrowable(error).getDetailsCount() > 0) {
+        if (isFinal(error)) {
           throw error;
         }
-        System.err.println("trying the next node after " + error.getMessage());
-        Collections.rotate(stubs, -1);
-        SECONDS.sleep(1);
+        pauseAfter(error);
       }
     }
-  }
-
-  /** Repeats Enqueue, Delete or Fail until Holdfast responds. */
-  <T> T call(Call<T> call) throws InterruptedException {
-    return repeat(stub -> call.run(stub.withDeadlineAfter(15, SECONDS)));
   }
 }
