@@ -59,6 +59,14 @@ void ShowProblems(CliContext* context, const MonitorArguments& arguments) {
   }
 }
 
+// What the table shows in place of `state`.
+std::string WorkerCondition(const manage::v1::Worker& worker, const std::string& state) {
+  if (worker.has_stuck_time()) return "stuck";
+  if (worker.has_silent_time()) return "silent";
+  if (worker.lacks_call()) return "no call";
+  return worker.stopping() ? "stopping" : state;
+}
+
 void ShowWorkers(CliContext* context, const MonitorArguments& arguments) {
   manage::v1::ListWorkersRequest request;
   request.set_queue(arguments.queue);
@@ -85,12 +93,15 @@ void ShowWorkers(CliContext* context, const MonitorArguments& arguments) {
                     {"last_heard_time", TimeText(worker.last_heard_time())}});
     if (worker.knows_waits()) list.back()["knows_waits"] = true;
     if (worker.lacks_credits()) list.back()["lacks_credits"] = true;
+    if (worker.lacks_call()) list.back()["lacks_call"] = true;
+    if (worker.stopping()) list.back()["stopping"] = true;
+    if (worker.has_silent_time()) list.back()["silent_time"] = TimeText(worker.silent_time());
     if (worker.has_held_jobs()) list.back()["held_jobs"] = worker.held_jobs();
     if (worker.has_busy_time()) list.back()["busy_time"] = TimeText(worker.busy_time());
     if (worker.has_stuck_time()) list.back()["stuck_time"] = TimeText(worker.stuck_time());
     rows.push_back({CellOrDash(worker.identity().name()), CellOrDash(worker.identity().version()),
                     CellOrDash(worker.address()), absl::StrCat(worker.node_id()),
-                    worker.has_stuck_time() ? "stuck" : state,
+                    WorkerCondition(worker, state),
                     worker.has_held_jobs() ? absl::StrCat(worker.held_jobs()) : "-",
                     absl::StrCat(worker.abandoned_handlers()), TimeText(worker.last_heard_time()),
                     Printable(absl::StrJoin(queues, " "))});

@@ -133,16 +133,19 @@ StatusSection WorkersStatusSection(const StatusFacts& facts) {
   if (!facts.workers.ok()) return UnknownStatusSection(facts.workers.status());
   uint64_t active = 0;
   uint64_t stuck = 0;
+  uint64_t unresponsive = 0;
   uint64_t lost = 0;
   for (const manage::v1::Worker& worker : facts.workers->workers()) {
     if (worker.state() == manage::v1::WORKER_STATE_LOST) ++lost;
     if (worker.state() != manage::v1::WORKER_STATE_ACTIVE) continue;
     ++active;
     if (worker.has_stuck_time()) ++stuck;
+    if (worker.has_silent_time()) ++unresponsive;
   }
   const std::vector<uint64_t> silent = NodesWithUnknownWorkers(facts);
   std::string line = absl::StrCat(facts.workers->truncated() ? "at least " : "", active, " active");
   if (stuck > 0) absl::StrAppend(&line, " (", stuck, " stuck)");
+  if (unresponsive > 0) absl::StrAppend(&line, " (", unresponsive, " silent)");
   if (lost > 0) absl::StrAppend(&line, ", ", lost, " lost within the last hour");
   if (!silent.empty()) absl::StrAppend(&line, ", without those of ", NumberedText("node", silent));
   return {.lines = {line},

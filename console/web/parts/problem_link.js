@@ -11,7 +11,7 @@ export function problemLink({ kind, queue }) {
   if (!queue) return link(href('cluster'), 'See cluster');
   if (['queue_failing', 'queue_buried', 'queue_dead_letters'].includes(kind))
     return link(href('failures', { queue }), 'See failures');
-  if (['queue_no_workers', 'worker_stuck', 'workers_too_old'].includes(kind))
+  if (['queue_no_workers', 'worker_stuck', 'workers_too_old', 'worker_no_contact'].includes(kind))
     return link(href('workers', { queue }), 'See workers');
   if (kind === 'queue_groups_stopped' || kind === 'group_suspended')
     return link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See groups');

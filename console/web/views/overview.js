@@ -37,6 +37,7 @@ function problemKey({ kind, queue, node_id, message }) {
   if (kind === 'outbox_stuck') return `${kind} ${queue} ${subject.replace(/^\d+ jobs?/, '')}`;
   if (kind === 'worker_blocked') return `${kind} ${message.replace(/\d+ jobs?/, '')}`;
   if (kind === 'batch_open') return `${kind} ${message}`;
+  if (kind === 'worker_no_contact') return `${kind} ${message.replace(/\d+ s\./, '')}`;
   const isNamed = kind === 'worker_stuck' || kind === 'schedule_doubtful';
   return `${kind} ${queue} ${node_id} ${isNamed ? subject : ''}`;
 }

@@ -15,6 +15,14 @@ import { table } from '../parts/table.js';
 /** @type {Record<string, Tone>} */
 const TONES = { WORKER_STATE_ACTIVE: 'good', WORKER_STATE_STOPPED: 'muted' };
 
+/** @param {Api.Worker} worker */
+function stateBadge({ state, stuck_time, silent_time, lacks_call, stopping }) {
+  if (stuck_time) return badge('stuck', 'bad');
+  if (silent_time) return badge('silent', 'bad');
+  if (lacks_call || stopping) return badge(lacks_call ? 'no call' : 'stopping', 'muted');
+  return badge(words(state), TONES[state] ?? 'bad');
+}
+
 /** @type {Column<Api.Worker>[]} */
 const COLUMNS = [
   {
@@ -27,9 +35,9 @@ const COLUMNS = [
   },
   {
     title: 'State',
-    cell: ({ state, stuck_time, abandoned_handlers }) => [
-      stuck_time ? badge('stuck', 'bad') : badge(words(state), TONES[state] ?? 'bad'),
-      abandoned_handlers > 0 && note(plural(abandoned_handlers, 'abandoned handler')),
+    cell: (worker) => [
+      stateBadge(worker),
+      worker.abandoned_handlers > 0 && note(plural(worker.abandoned_handlers, 'abandoned handler')),
     ],
   },
   { title: 'Version', kind: 'text', cell: ({ identity }) => identity?.version },

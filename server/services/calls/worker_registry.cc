@@ -91,6 +91,11 @@ struct WorkerRegistry::Tables {
   void Record(Entry* entry, const WorkerReport& report) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     absl::MutexLock lock(&entry->mutex);
     entry->row.abandoned_handlers = report.abandoned_handlers;
+    entry->row.has_no_call = report.has_no_call;
+    if (report.is_silent != entry->row.silent_since.has_value()) {
+      entry->row.silent_since =
+          report.is_silent ? std::optional(MonotonicTime::Now()) : std::nullopt;
+    }
     if (!report.stuck) {
       stuck.erase(entry);
       entry->row.stuck_since.reset();
@@ -219,8 +224,12 @@ std::vector<std::optional<WorkerRow>> WorkerRegistry::HoldersOf(
   absl::MutexLock lock(&tables.mutex);
   for (size_t i = 0; i < leases.size(); ++i) {
     if (leases[i].holder.none()) unary[{leases[i].job, leases[i].token}] = i;
-    const auto known = tables.holders.find(leases[i].holder);
-    if (known != tables.holders.end()) rows[i] = known->second->Copy();
+    const auto known = tables.holders.find(leases[i].holder.Original());
+    if (known == tables.holders.end()) continue;
+    WorkerRow& row = rows[i].emplace(known->second->Copy());
+    if (known->second->presences == 0 && row.state == WorkerState::kActive) {
+      row.state = WorkerState::kStopped;
+    }
   }
   for (auto lease = tables.leases.rbegin(); lease != tables.leases.rend() && !unary.empty();
        ++lease) {

@@ -35,8 +35,8 @@ enum class WorkerCredits : uint8_t { kEnough, kLacking };
 struct WorkerArrival {
   WorkerProtocol protocol = WorkerProtocol::kStream;
   std::string_view address = {};
-  std::span<const std::string> queues = {};
-  Holder holder = {};  // none for kReserve
+  std::span<const std::string> queues = {};  // none for a basic worker that is stopping
+  Holder holder = {};                        // none for kReserve
   std::string_view name = {};
   std::string_view version = {};
   int64_t start_unix_seconds = 0;  // 0: unknown
@@ -56,9 +56,11 @@ struct WorkerRow {
   MonotonicTime heard;
   MonotonicTime busy_since;  // only while held_jobs > 0
   size_t held_jobs = 0;
-  // As the worker last reported. Both are cleared when it leaves.
+  // From the last WorkerReport. These four are cleared when the worker leaves.
   uint32_t abandoned_handlers = 0;
   std::optional<MonotonicTime> stuck_since;
+  std::optional<MonotonicTime> silent_since;
+  bool has_no_call = false;
   std::optional<MonotonicTime> lacks_credits_since;  // its stream has neither credits nor jobs
 };
 
@@ -101,7 +103,8 @@ class WorkerRegistry {
                               size_t limit) const;
   // Up to `limit` workers that report that they are stuck, by name. Does not look at the others.
   std::vector<WorkerRow> Stuck(size_t limit) const;
-  // One result for each lease. nullopt: this node does not know its worker.
+  // One result for each lease, also if it was abandoned or kept. nullopt: this node does not know
+  // its worker.
   std::vector<std::optional<WorkerRow>> HoldersOf(std::span<const Lease> leases) const;
 
   CompleteWaits& completes() { return completes_; }

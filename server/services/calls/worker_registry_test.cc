@@ -66,6 +66,22 @@ TEST(WorkerRegistryTest, WorkerIsStuckUntilItRecoversOrLeaves) {
   EXPECT_FALSE(registry.List([](const WorkerRow&) { return true; }, 1).at(0).stuck_since);
 }
 
+TEST(WorkerRegistryTest, AbandonedAndKeptLeasesStillNameTheirWorker) {
+  WorkerRegistry registry;
+  const Holder holder = {NodeId(1), Holder::OutlivingIncarnation(1), 7};
+  auto worker = registry.Arrive({.holder = holder, .name = "a"});
+  worker->Reports({.is_silent = true, .has_no_call = true});
+  for (const Holder& each : {holder, holder.Abandoned(), holder.Kept()}) {
+    const auto row = registry.HoldersOf({{{JobId(1), LeaseToken(1), each}}}).at(0);
+    ASSERT_TRUE(row.has_value());
+    EXPECT_TRUE(row->state == WorkerState::kActive && row->silent_since && row->has_no_call);
+  }
+  worker.reset();
+  const auto row = registry.HoldersOf({{{JobId(1), LeaseToken(1), holder}}}).at(0);
+  ASSERT_TRUE(row.has_value());
+  EXPECT_TRUE(row->state == WorkerState::kStopped && !row->silent_since && !row->has_no_call);
+}
+
 TEST(WorkerRegistryTest, DeparturesAreBoundedAndNeverEvictAnActiveWorker) {
   WorkerRegistry registry;
   const auto stays = registry.Arrive({.name = "stays"});

@@ -331,12 +331,15 @@ class ManageService final : public rpc::Service, public Inspector {
   const ProblemFinder::WorkersOf workers_of_ = [this](const std::string& queue) {
     return workers_.AwaitFactsOf(queue);
   };
-  ProblemFinder finder_{&engine_, [this] { return workers_.Trouble(); }, workers_of_};
+  const ProblemFinder::ContactsOf contacts_of_ = [this](std::vector<Job> jobs) {
+    return workers_.AwaitLostContacts(std::move(jobs));
+  };
+  ProblemFinder finder_{&engine_, [this] { return workers_.Trouble(); }, workers_of_, contacts_of_};
   // In a placed cluster the overview searches everywhere, and a scrape only this node.
   ProblemFinder placed_finder_{ShardsToSearch([this] { return AllShards(); }),
-                               [this] { return workers_.Trouble(); }, workers_of_};
+                               [this] { return workers_.Trouble(); }, workers_of_, contacts_of_};
   ProblemFinder own_finder_{ShardsToSearch([this] { return collector_->Latest().OwnShards(); }),
-                            [this] { return workers_.TroubleHere(); }, workers_of_};
+                            [this] { return workers_.TroubleHere(); }, workers_of_, contacts_of_};
   TaskRunner runner_;
   TaskCalls tasks_{&engine_, membership_};
   CallThread view_thread_{"overview"};

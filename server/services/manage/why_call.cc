@@ -161,6 +161,21 @@ void AddBacklogsOfSubscribers(Engine* engine, WaitFacts facts,
                   });
 }
 
+void AddLostContacts(ClusterWorkers* workers, WaitFacts facts,
+                     const std::function<void(WaitFacts)>& done) {
+  std::vector<Job> held = facts.reserved;
+  const Job subject = facts.job.has_value() ? facts.job->job : Job();
+  if (subject.state == JobState::kReserved && subject.ending == Ending::kNone &&
+      !subject.is_cancelled) {
+    held.push_back(subject);
+  }
+  workers->FindLostContacts(
+      std::move(held), [facts = std::move(facts), done](std::vector<LostContact> lost) mutable {
+        facts.lost_contacts = std::move(lost);
+        done(std::move(facts));
+      });
+}
+
 }  // namespace
 
 void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
@@ -199,7 +214,10 @@ void WhyCalls::Answer(rpc::Call* call, const manage::v1::WhyRequest& request,
   };
   ReadWaitFacts({.engine = engine_, .ask_workers = ask_workers, .may_inspect = may_inspect},
                 {.job = subject, .queue = request.queue()}, [this, finish](WaitFacts facts) {
-                  AddBacklogsOfSubscribers(engine_, std::move(facts), finish);
+                  AddBacklogsOfSubscribers(engine_, std::move(facts),
+                                           [this, finish](WaitFacts more) {
+                                             AddLostContacts(workers_, std::move(more), finish);
+                                           });
                 });
 }
 

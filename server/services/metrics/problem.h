@@ -57,6 +57,7 @@ enum class ProblemKind : uint8_t {
   kWorkflowStranded,
   kWorkersTooOld,
   kGroupFull,
+  kWorkerNoContact,
   // Findings: see findings.h.
   kNodeOpen,
   kTokenExpiring,
@@ -99,11 +100,12 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"worker_blocked", Urgency::kCritical},    {"batch_open", Urgency::kWarning},
     {"group_suspended", Urgency::kWarning},    {"workflow_stranded", Urgency::kWarning},
     {"workers_too_old", Urgency::kCritical},   {"group_full", Urgency::kWarning},
-    {"node_open", Urgency::kCritical},         {"token_expiring", Urgency::kWarning},
-    {"log_lines_dropped", Urgency::kWarning},  {"one_disk", Urgency::kWarning},
-    {"voters_split", Urgency::kWarning},       {"standby_removed", Urgency::kNotice},
-    {"file_damaged", Urgency::kCritical},      {"start_blocked", Urgency::kWarning},
-    {"tokens_differ", Urgency::kWarning},      {"second_cluster", Urgency::kCritical},
+    {"worker_no_contact", Urgency::kNotice},   {"node_open", Urgency::kCritical},
+    {"token_expiring", Urgency::kWarning},     {"log_lines_dropped", Urgency::kWarning},
+    {"one_disk", Urgency::kWarning},           {"voters_split", Urgency::kWarning},
+    {"standby_removed", Urgency::kNotice},     {"file_damaged", Urgency::kCritical},
+    {"start_blocked", Urgency::kWarning},      {"tokens_differ", Urgency::kWarning},
+    {"second_cluster", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

@@ -337,6 +337,14 @@ std::string ClauseOfCredits(const WorkerFacts& workers) {
                       " no credits, and must set max_held_jobs or send add_credits");
 }
 
+// Ends a message.
+std::string ClauseOfSilence(const WorkerFacts& workers) {
+  if (workers.silent == 0) return "";
+  return absl::StrCat(". ", CountOf(workers.silent, "worker"),
+                      workers.silent == 1 ? " has" : " have",
+                      " not responded to a ping (see holdfast workers)");
+}
+
 // Ends a message. A basic worker gets no job in the place of one that it has not settled.
 std::string ClauseOfLingering(const WorkerFacts& workers) {
   if (workers.lingering_handlers == 0) return "";
@@ -359,6 +367,8 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
       workers.knowing_waits == 0) {
     return CauseOfOldWorkers("it needs", facts);
   }
+  const uint32_t unable = workers.lacking_credits + workers.silent;
+  const std::string why_unable = ClauseOfCredits(workers) + ClauseOfSilence(workers);
   WaitCause cause = {
       .kind = WaitKind::kWorkersBusy,
       .remedy = {"holdfast work " + ShellWord(facts.queue_name) + " -- COMMAND",
@@ -373,9 +383,10 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
   } else if (facts.queue->push != nullptr) {
     cause.message = "the subscribers are busy with " + CountOf(reserved, "job");
     AddLimitOfSubscribers(facts, &cause);
-  } else if (workers.active == workers.lacking_credits && reserved <= workers.abandoned_jobs) {
+  } else if (workers.active == unable &&
+             reserved <= std::max<uint64_t>(workers.abandoned_jobs, facts.lost_contacts.size())) {
     cause.kind = WaitKind::kNoWorker;
-    cause.message = "no worker is taking jobs from the queue" + ClauseOfCredits(workers);
+    cause.message = "no worker is taking jobs from the queue" + why_unable;
     cause.needs_action = true;
     if (first.is_letter) {
       const std::string queue = ShellWord(facts.queue_name);
@@ -384,13 +395,13 @@ WaitCause CauseOfWorkers(const WaitFacts& facts) {
                       "They run again, so first see their errors: holdfast failures " + queue};
     }
   } else {
-    cause.message = workers.lacking_credits > 0 ? "some workers are"
-                    : workers.active == 0       ? "the queue's workers are"
-                    : workers.active == 1       ? "the queue's only worker is"
+    cause.message = unable > 0            ? "some workers are"
+                    : workers.active == 0 ? "the queue's workers are"
+                    : workers.active == 1 ? "the queue's only worker is"
                                           : absl::StrCat("all ", workers.active, " workers are");
     cause.message +=
         reserved == 0 ? " busy with other work" : " busy with " + CountOf(reserved, "job");
-    cause.message += ClauseOfCredits(workers) + ClauseOfLingering(workers);
+    cause.message += why_unable + ClauseOfLingering(workers);
   }
   if (first.flow.needs_waits != 0) cause.remedy = {};  // holdfast work would not get it
   return cause;

@@ -16,6 +16,7 @@ namespace {
 
 // Workers that stop release their jobs too, but not so often.
 constexpr int64_t kReturnsToReport = 10;
+constexpr uint32_t kBytesThatGrpcClientsAccept = 4 << 20;
 
 // Releases without a failure. 0 if the job was last given a delay, because it may be snoozing.
 int64_t PlainReturnsOf(const Job& job) {
@@ -56,13 +57,29 @@ void AddExpiredLeases(const Job& job, std::vector<WaitCause>* causes) {
   }
 }
 
+// A worker that rejects a job for its size looks like one that has left.
+void AddSizeOfLostJob(const Job& job, std::vector<WaitCause>* causes) {
+  const bool is_abandoned = job.state == JobState::kReserved && job.holder.is_abandoned();
+  if (job.payload_size_bytes <= kBytesThatGrpcClientsAccept || (job.losses == 0 && !is_abandoned))
+    return;
+  const auto cause = std::ranges::find(*causes, job.id, &WaitCause::job);
+  if (cause == causes->end()) return;
+  absl::StrAppend(&cause->message, ". Job ", job.id.value(), " has ", job.payload_size_bytes,
+                  " bytes, so its worker must lift gRPC's limit of 4 MiB on received messages");
+}
+
 }  // namespace
 
 void AddCausesOfRepeats(const WaitFacts& facts, std::vector<WaitCause>* causes) {
   if (!facts.queue.has_value() || facts.queue->push != nullptr) return;
-  if (facts.job.has_value()) AddExpiredLeases(facts.job->job, causes);
-  if (facts.first_delayed.has_value()) AddExpiredLeases(*facts.first_delayed, causes);
-  if (facts.first_buried.has_value()) AddExpiredLeases(*facts.first_buried, causes);
+  const auto explain = [causes](const Job& job) {
+    AddExpiredLeases(job, causes);
+    AddSizeOfLostJob(job, causes);
+  };
+  if (facts.job.has_value()) explain(facts.job->job);
+  if (facts.first_delayed.has_value()) explain(*facts.first_delayed);
+  if (facts.first_buried.has_value()) explain(*facts.first_buried);
+  for (const Job& job : facts.reserved) AddSizeOfLostJob(job, causes);
   const Job* const job = FindReturningJob(facts);
   if (job == nullptr) return;
   // Another worker would only take its turn with the same job.

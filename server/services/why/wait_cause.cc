@@ -19,6 +19,7 @@
 #include "queue/model/workflow.h"
 #include "queue/tables/outbox.h"
 #include "server/services/why/child_causes.h"
+#include "server/services/why/contact_causes.h"
 #include "server/services/why/ready_causes.h"
 #include "server/services/why/repeat_causes.h"
 #include "server/services/why/transit_causes.h"
@@ -77,8 +78,9 @@ constexpr std::string_view kWaitKindNames[] = {"no_leader",
                                                "group_full",
                                                "job_returns",
                                                "subscriber_failing",
-                                               "topic"};
-static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kTopic) + 1);
+                                               "topic",
+                                               "no_contact"};
+static_assert(std::size(kWaitKindNames) == static_cast<size_t>(WaitKind::kNoContact) + 1);
 
 WaitCause CauseOfDelay(const Job& job) {
   WaitCause cause = {.kind = WaitKind::kDelay,
@@ -360,6 +362,15 @@ void AddCausesOfFailingSubscribers(const WaitFacts& facts, std::vector<WaitCause
   }
 }
 
+// They take the place of the claim that a job is running.
+void AddCausesOfLostContacts(const WaitFacts& facts, std::vector<WaitCause>* causes) {
+  std::vector<WaitCause> lost = CausesOfLostContacts(facts.lost_contacts);
+  if (lost.empty()) return;
+  lost.resize(std::min(lost.size(), kWaitDetailsMax));
+  std::erase_if(*causes, [](const WaitCause& cause) { return cause.kind == WaitKind::kRunning; });
+  causes->insert(causes->end(), lost.begin(), lost.end());
+}
+
 std::string SummaryOfJob(const WaitFacts& facts, const MayInspectFn& may_inspect) {
   std::string text = absl::StrCat("Job ", facts.subject.job.value());
   if (!facts.status.ok()) {
@@ -452,6 +463,7 @@ std::vector<WaitCause> CausesOf(const WaitFacts& facts, const MayInspectFn& may_
       causes.push_back(CauseOfTransit(lane, facts, may_inspect));
     }
   }
+  AddCausesOfLostContacts(facts, &causes);
   AddCausesOfRepeats(facts, &causes);
   AddCausesOfFailingSubscribers(facts, &causes);
   AddCauseOfSlowStandby(facts, &causes);

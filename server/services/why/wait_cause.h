@@ -64,6 +64,7 @@ enum class WaitKind : uint8_t {
   kJobReturns,
   kSubscriberFailing,
   kTopic,
+  kNoContact,
 };
 // As in WaitCause.kind of the API: "no_leader".
 std::string_view NameOf(WaitKind kind);

@@ -104,7 +104,7 @@ struct SubscriberLag {
 // What no log records about a queue.
 struct WorkerFacts {
   uint32_t active = 0;          // workers that are connected, or have polled lately
-  uint64_t abandoned_jobs = 0;  // that other workers held when they left
+  uint64_t abandoned_jobs = 0;  // that other workers held when they left or fell silent
   std::vector<CompleteWait> completes = {};
   std::vector<SubscriberWait> subscribers = {};
   std::vector<SubscriberPace> paces = {};  // of all subscribers with a URL
@@ -112,6 +112,7 @@ struct WorkerFacts {
   uint32_t knowing_waits = 0;    // of the active workers
   uint32_t gone = 0;             // workers that have left lately
   uint32_t lacking_credits = 0;  // of the active workers
+  uint32_t silent = 0;           // likewise: they have not responded to a ping
   // The active worker with the most handlers that have outlasted their leases, and their number.
   std::string lingering_address = {};
   uint32_t lingering_handlers = 0;
@@ -119,6 +120,20 @@ struct WorkerFacts {
   LogDuration known_for = LogDuration::Max();  // the shortest memory among the nodes that responded
   std::vector<NodeId> silent_nodes = {};       // only Manager::AskAbout sets them
   bool is_drill = false;                       // a node pushes no jobs
+};
+
+// A reserved job whose basic worker may be dead, although its lease goes on.
+struct LostContact {
+  enum class Why : uint8_t {
+    kLeft,       // it has cancelled its call, so the lease ends soon
+    kSilent,     // it has not responded to a ping
+    kUnwatched,  // its node has ended or forgotten its call
+    kNodeDown,   // its node does not respond
+  };
+  Job job = {};
+  Why why = Why::kLeft;
+  std::string worker = {};      // "worker NAME at ADDRESS". Empty: unknown
+  LogDuration silent_for = {};  // with kSilent
 };
 
 struct GroupFacts {
@@ -182,6 +197,7 @@ struct WaitFacts {
   LogDuration standby_lag = {};
   std::vector<SubscriberLag> lagging = {};  // those that the subject waits for, the worst first
   std::vector<SubscriberFailures> failing = {};
+  std::vector<LostContact> lost_contacts = {};  // of the subject, or among `reserved`
 };
 
 struct WaitSources {

@@ -20,6 +20,7 @@
 #include "server/services/manage/problems/full_groups.h"
 #include "server/services/manage/problems/suspended_groups.h"
 #include "server/services/schedule/doubtful_schedules.h"
+#include "server/services/why/contact_causes.h"
 #include "server/services/why/transit_causes.h"
 #include "server/services/why/wait_cause.h"
 
@@ -37,12 +38,14 @@ constexpr size_t kOpenBatchesFoundMax = 1000;
 constexpr size_t kQueuesWithHeldGroupsMax = 1000;
 constexpr size_t kQueuesWithSetAsideJobsMax = 20;
 constexpr int kBatchPagesSearchedMax = 100;
+constexpr size_t kQueuesWithLeasesReadMax = 100;
+constexpr uint32_t kLeasesReadPerQueueMax = 200;
+// A handler may block its worker's connection for a while.
+constexpr LogDuration kSilenceIsReportedAfter = LogDuration::Seconds(60);
 
 FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
-  const std::string& name = worker.identity().name();
   const uint32_t handlers = worker.abandoned_handlers();
-  std::string message = absl::StrCat(name.empty() ? "the worker" : "worker ", name, " at ",
-                                     worker.address(), " is stuck and should be restarted");
+  std::string message = NameOfWorker(worker) + " is stuck and should be restarted";
   if (handlers > 0) absl::StrAppend(&message, ": ", handlers, " of its handlers did not stop");
   return {.kind = ProblemKind::kWorkerStuck,
           .queues = std::vector<std::string>(worker.queues().begin(), worker.queues().end()),
@@ -202,6 +205,11 @@ FoundProblem ProblemOfStuckLane(const LaneFacts& facts) {
 
 }  // namespace
 
+std::string NameOfWorker(const manage::v1::Worker& worker) {
+  const std::string& name = worker.identity().name();
+  return absl::StrCat(name.empty() ? "the worker" : "worker ", name, " at ", worker.address());
+}
+
 ProblemFinder::Problems ProblemFinder::Find(absl::Duration patience) {
   absl::MutexLock lock(&mutex_);
   const MonotonicTime now = MonotonicTime::Now();
@@ -247,6 +255,7 @@ void ProblemFinder::Search() {
   found.insert(found.end(), groups_.begin(), groups_.end());
   found.insert(found.end(), stopping_.begin(), stopping_.end());
   found.insert(found.end(), old_workers_.begin(), old_workers_.end());
+  found.insert(found.end(), lost_contacts_.begin(), lost_contacts_.end());
   if (details() != nullptr) {
     for (const StrandedJobs& jobs :
          stranded_.Find(queues_with_suspended_, kSearchWaitsForStranded)) {
@@ -338,6 +347,10 @@ void ProblemFinder::AddHeldAndFullGroups(std::span<const ShardId> shards) {
   const auto note = [&](const QueueRecord& queue) {
     if (queue.flow->suspended > 0) queues_with_suspended_.push_back(queue.name);
     if (queue.flow->set_aside > 0) set_aside_.emplace_back(queue.name, queue.flow->set_aside);
+    if (queue.counts[static_cast<int>(JobState::kReserved)] > 0 && queue.push == nullptr &&
+        queues_with_reserved_.size() < kQueuesWithLeasesReadMax) {
+      queues_with_reserved_.push_back(queue.name);
+    }
     if (groups_.size() >= kQueuesWithHeldGroupsMax) return;
     std::string message = full.Describe(queue, ask);
     if (message.empty()) return;
@@ -399,6 +412,46 @@ void ProblemFinder::FindOldWorkers() {
   }
 }
 
+void ProblemFinder::FindLostContacts() {
+  const std::vector<FoundProblem> before = std::exchange(lost_contacts_, {});
+  std::vector<Job> jobs;
+  std::map<JobId, std::string> queue_of;
+  for (const std::string& queue : std::exchange(queues_with_reserved_, {})) {
+    if (!contacts_of_ || details() == nullptr || IsStopped()) return;
+    // The leases that end last matter most.
+    const JobListResult page = details()->Ask(JobListQuery{.queue = queue,
+                                                           .state = JobState::kReserved,
+                                                           .after = {},
+                                                           .limit = kLeasesReadPerQueueMax,
+                                                           .stale = true,
+                                                           .order = SetOrder::kDescending});
+    for (const JobView& view : page.jobs) {
+      if (!view.job.holder.has_slots() || view.job.holder.is_abandoned()) continue;
+      jobs.push_back(view.job);
+      queue_of[view.job.id] = queue;
+    }
+  }
+  if (jobs.empty()) return;
+  std::map<std::string, std::vector<LostContact>> by_queue;
+  for (LostContact& lost : contacts_of_(std::move(jobs))) {
+    if (lost.why == LostContact::Why::kSilent && lost.silent_for < kSilenceIsReportedAfter)
+      continue;
+    by_queue[queue_of[lost.job.id]].push_back(std::move(lost));
+  }
+  for (const auto& [queue, lost] : by_queue) {
+    for (const WaitCause& cause : CausesOfLostContacts(lost)) {
+      FoundProblem& problem = lost_contacts_.emplace_back(FoundProblem{
+          .kind = ProblemKind::kWorkerNoContact,
+          .queues = {queue},
+          .message = absl::StrCat("in queue '", queue, "', ", cause.message,
+                                  ". If it does not recover, run \"", cause.remedy.command, "\"")});
+      FillWallTime(MonotonicTime::Now(), &problem.since);
+      const auto known = std::ranges::find(before, problem.queues, &FoundProblem::queues);
+      if (known != before.end()) problem.since = known->since;
+    }
+  }
+}
+
 void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards) {
   const MonotonicTime begin = MonotonicTime::Now();
   if (begin < next_read_) return;
@@ -421,6 +474,7 @@ void ProblemFinder::ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards
   if (engine_ != nullptr) AddStoppingJobs({});
   for (const ShardId& shard : shards) AddStoppingJobs({&shard, 1});
   FindOldWorkers();
+  FindLostContacts();
   const MonotonicTime end = MonotonicTime::Now();
   next_read_ = end + std::min((end - begin) * kScheduleReadRestFactor, kScheduleReadRestMax);
 }

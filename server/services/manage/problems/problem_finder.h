@@ -1,12 +1,12 @@
-// Finds the problems that a survey of the queues does not show: stuck or blocked workers of all
-// nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs,
+// Finds the problems that a survey of the queues does not show: stuck, blocked or silent workers of
+// all nodes, jobs that are stuck in the outbox, forgotten batches, groups behind suspended jobs,
 // full groups, stranded workflows, workflows with only old workers, and doubtful schedules. It
 // searches only when asked, on a thread that starts with the first search.
 //
 // Bounds: a result is reused for a second. Schedules, batches and groups are read for at most 1 %
 // of the time, or once a minute if that is more. Each search has a limit of 1,000 results. It asks
-// about the workers of at most 20 queues. Thread-safety: thread-safe. Ownership: what the arguments
-// refer to outlives Stop.
+// about the workers of at most 20 queues, and reads 200 leases in each of 100 queues.
+// Thread-safety: thread-safe. Ownership: what the arguments refer to outlives Stop.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEMS_PROBLEM_FINDER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEMS_PROBLEM_FINDER_H_
@@ -52,11 +52,15 @@ struct WorkerTrouble {
   std::vector<FoundProblem> pushes = {};  // of the queues that other nodes push
 };
 
+// "worker NAME at ADDRESS", or "the worker at ADDRESS".
+std::string NameOfWorker(const manage::v1::Worker& worker);
+
 class ProblemFinder {
  public:
   using Problems = std::shared_ptr<const std::vector<FoundProblem>>;
-  using StuckWorkers = std::function<WorkerTrouble()>;                     // may block
-  using WorkersOf = std::function<WorkerFacts(const std::string& queue)>;  // likewise
+  using StuckWorkers = std::function<WorkerTrouble()>;                           // may block
+  using WorkersOf = std::function<WorkerFacts(const std::string& queue)>;        // likewise
+  using ContactsOf = std::function<std::vector<LostContact>(std::vector<Job>)>;  // likewise
 
   // For a placed cluster: the shards to search, one by one, so that a shard that is down hides only
   // its own problems.
@@ -66,14 +70,18 @@ class ProblemFinder {
     BlockingEngine* details = nullptr;  // for single queues and jobs
   };
 
-  ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr)
+  ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr,
+                ContactsOf contacts_of = nullptr)
       : engine_(engine),
         stuck_workers_(std::move(stuck_workers)),
-        workers_of_(std::move(workers_of)) {}
-  ProblemFinder(Shards shards, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr)
+        workers_of_(std::move(workers_of)),
+        contacts_of_(std::move(contacts_of)) {}
+  ProblemFinder(Shards shards, StuckWorkers stuck_workers, WorkersOf workers_of = nullptr,
+                ContactsOf contacts_of = nullptr)
       : shards_(std::move(shards)),
         stuck_workers_(std::move(stuck_workers)),
-        workers_of_(std::move(workers_of)) {}
+        workers_of_(std::move(workers_of)),
+        contacts_of_(std::move(contacts_of)) {}
   ~ProblemFinder() { Stop(); }
 
   // Starts a search if one is due. Returns the previous result if the search takes longer than
@@ -93,6 +101,7 @@ class ProblemFinder {
   void AddStoppingJobs(std::span<const ShardId> shards);
   void FindGroups(std::span<const ShardId> shards);
   void FindOldWorkers();
+  void FindLostContacts();
   void ReadSchedulesAndBatchesIfDue(std::span<const ShardId> shards);
   BlockingEngine* details() const { return engine_ != nullptr ? engine_ : shards_.details; }
   bool IsStopped();
@@ -101,6 +110,7 @@ class ProblemFinder {
   const Shards shards_ = {};
   const StuckWorkers stuck_workers_;
   const WorkersOf workers_of_;
+  const ContactsOf contacts_of_;
   StrandedWatch stranded_{details()};
 
   // On the loop.
@@ -111,6 +121,8 @@ class ProblemFinder {
   std::vector<std::string> queues_with_suspended_;
   std::vector<std::pair<std::string, uint64_t>> set_aside_;  // jobs, by queue
   std::vector<FoundProblem> old_workers_;
+  std::vector<std::string> queues_with_reserved_;
+  std::vector<FoundProblem> lost_contacts_;
   MonotonicTime next_read_;
 
   absl::Mutex mutex_;

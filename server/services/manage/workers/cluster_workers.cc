@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,8 +18,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
 #include "server/api/message_job.h"
@@ -61,6 +64,9 @@ void FillWorker(const WorkerRow& row, NodeId node, manage::v1::Worker* out) {
                              kCreditsAreLackingAfter);
   out->set_abandoned_handlers(row.abandoned_handlers);
   if (row.stuck_since.has_value()) FillWallTime(*row.stuck_since, out->mutable_stuck_time());
+  if (row.silent_since.has_value()) FillWallTime(*row.silent_since, out->mutable_silent_time());
+  out->set_lacks_call(row.has_no_call);
+  out->set_stopping(row.queues.empty() && row.state == WorkerState::kActive);
 }
 
 bool IsWantedWorker(const manage::v1::ListWorkersRequest& request, const WorkerRow& row) {
@@ -81,14 +87,21 @@ void AddVisibleWorkers(const auth::Caller& caller, manage::v1::ListWorkersRespon
   for (manage::v1::Worker& worker : *from->mutable_workers()) {
     auto& queues = *worker.mutable_queues();
     queues.erase(std::remove_if(queues.begin(), queues.end(), is_hidden), queues.end());
-    if (!queues.empty()) *to->add_workers() = std::move(worker);
+    if (!queues.empty() || caller.MayAll(auth::Permission::kInspect)) {
+      *to->add_workers() = std::move(worker);
+    }
   }
 }
 
 void AddWorkerFacts(const manage::v1::ListNodeWorkersResponse& answer, WorkerFacts* facts) {
   for (const manage::v1::Worker& worker : answer.list().workers()) {
+    if (worker.lacks_call()) continue;  // Its next call is listed separately.
     if (worker.state() == manage::v1::WORKER_STATE_ACTIVE) {
       ++facts->active;
+      if (worker.has_silent_time()) {
+        ++facts->silent;
+        facts->abandoned_jobs += worker.held_jobs();
+      }
       if (worker.knows_waits()) ++facts->knowing_waits;
       if (worker.lacks_credits()) ++facts->lacking_credits;
       if (worker.abandoned_handlers() > facts->lingering_handlers) {
@@ -122,6 +135,35 @@ bool MayKnowAnswer(const manage::v1::ListNodeWorkersRequest& request, NodeId nod
          std::any_of(request.leases().begin(), request.leases().end(), [node](const auto& lease) {
            return lease.node_id() == 0 || lease.node_id() == node.value();
          });
+}
+
+void FillHeldLease(const Holder& holder, manage::v1::HeldLease* out) {
+  out->set_node_id(holder.node.value());
+  out->set_incarnation(holder.incarnation);
+  out->set_number(holder.n);
+}
+
+// `answer` is from the holder's node, and `place` is that of the holder in the request.
+std::optional<LostContact> LostContactOf(
+    const Job& job, const std::optional<manage::v1::ListNodeWorkersResponse>& answer, int place) {
+  using Why = LostContact::Why;
+  if (!answer.has_value()) {
+    return LostContact{.job = job, .why = job.holder.is_abandoned() ? Why::kLeft : Why::kNodeDown};
+  }
+  if (place >= answer->workers_size()) return std::nullopt;
+  const manage::v1::Worker& worker = answer->workers(place);
+  LostContact lost = {.job = job};
+  if (!worker.address().empty()) lost.worker = NameOfWorker(worker);
+  if (job.holder.is_abandoned()) return lost;
+  if (worker.state() != manage::v1::WORKER_STATE_ACTIVE) {
+    lost.why = Why::kUnwatched;
+    return lost;
+  }
+  if (!worker.has_silent_time()) return std::nullopt;
+  lost.why = Why::kSilent;
+  lost.silent_for = LogDuration::Seconds(
+      std::max<int64_t>(absl::ToUnixSeconds(absl::Now()) - worker.silent_time().seconds(), 1));
+  return lost;
 }
 
 void KeepNewerLog(const v1::JobLog& log, v1::Job* job) {
@@ -218,7 +260,10 @@ ClusterWorkers::Response ClusterWorkers::AnswerLocally(const Request& request) c
   }
   for (const std::optional<WorkerRow>& row : parts_.workers->HoldersOf(leases)) {
     v1::JobHolder* const holder = response.add_holders();
+    manage::v1::Worker* const worker = response.add_workers();
     if (!row.has_value()) continue;
+    FillWorker(*row, parts_.self, worker);
+    worker->clear_queues();
     holder->set_node_id(parts_.self.value());
     holder->set_address(row->address);
     FillWorkerIdentity(*row, holder->mutable_worker());
@@ -348,6 +393,43 @@ void ClusterWorkers::AskAbout(const std::string& queue, JobId job, FactsDone don
   thread_.Run("why", ask, give_up);
 }
 
+void ClusterWorkers::FindLostContacts(std::vector<Job> jobs, ContactsDone done) {
+  Request question;
+  std::map<Holder, int> places;
+  for (const Job& job : jobs) {
+    if (!job.holder.has_slots() || places.size() == kPageSizeMax) continue;
+    if (places.try_emplace(job.holder, question.leases_size()).second) {
+      FillHeldLease(job.holder, question.add_leases());
+    }
+  }
+  if (places.empty()) return done({});
+  const auto merge = [jobs = std::move(jobs), places, done](Answers& answers) {
+    std::vector<LostContact> found;
+    for (const Job& job : jobs) {
+      const auto place = places.find(job.holder);
+      if (place == places.end()) continue;
+      std::optional<LostContact> lost = LostContactOf(job, answers[job.holder.node], place->second);
+      if (lost.has_value()) found.push_back(*std::move(lost));
+    }
+    done(std::move(found));
+  };
+  const auto ask = [this, question, merge, done] {
+    BeginRound() ? StartRound(question, merge) : done({});
+  };
+  thread_.Run("why", ask, [done](const Failure&) { done({}); });
+}
+
+std::vector<LostContact> ClusterWorkers::AwaitLostContacts(std::vector<Job> jobs) {
+  std::vector<LostContact> lost;
+  absl::Notification answered;
+  FindLostContacts(std::move(jobs), [&lost, &answered](std::vector<LostContact> found) {
+    lost = std::move(found);
+    answered.Notify();
+  });
+  answered.WaitForNotification();
+  return lost;
+}
+
 WorkerTrouble ClusterWorkers::Trouble() {
   {
     absl::MutexLock lock(&mutex_);
@@ -392,9 +474,7 @@ void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob
       if (!job.with_worker) continue;
       manage::v1::HeldLease* const held = question.add_leases();
       *held->mutable_lease() = job.message->lease();
-      held->set_node_id(job.holder.node.value());
-      held->set_incarnation(job.holder.incarnation);
-      held->set_number(job.holder.n);
+      FillHeldLease(job.holder, held);
     }
     AskNodes(call, std::move(question), [jobs](Answers& answers) {
       for (const auto& [node, answer] : answers) {

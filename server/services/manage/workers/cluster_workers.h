@@ -55,6 +55,12 @@ class ClusterWorkers final : public rpc::Service {
   void AskAbout(const std::string& queue, JobId job, FactsDone done);
   // The same, but blocks.
   WorkerFacts AwaitFactsOf(const std::string& queue);
+  // Finds those of the reserved jobs whose basic worker is out of contact, among the jobs of the
+  // first 1,000 holders. If too many rounds are in flight, it finds none.
+  using ContactsDone = std::function<void(std::vector<LostContact>)>;
+  void FindLostContacts(std::vector<Job> jobs, ContactsDone done);
+  // The same, but blocks.
+  std::vector<LostContact> AwaitLostContacts(std::vector<Job> jobs);
   // The trouble at the nodes that answer. Blocks until all have answered or timed out.
   // REQUIRES: Stop has not been called.
   WorkerTrouble Trouble();
