@@ -58,6 +58,7 @@ exports_files(
         "level9/killed.tar.xz",
     ],
     visibility = [
+        "//tests/api/basic:__pkg__",
         "//tests/api/contract:__pkg__",
         "//tests/api/security:__pkg__",
         "//tests/api/warnings:__pkg__",

@@ -8,8 +8,6 @@ import unittest
 from collections.abc import Iterator
 from typing import NoReturn
 
-_AT_ONCE = 3
-
 # The processes inherit this list, because a test cannot always be pickled.
 _groups: list[unittest.TestSuite] = []
 
@@ -35,6 +33,8 @@ def _run_group(number: int) -> tuple[bool, str]:
 
 
 class _Runner(unittest.TextTestRunner):
+    at_once = 0
+
     def run(self, test: unittest.TestSuite | unittest.TestCase) -> NoReturn:
         groups: dict[object, unittest.TestSuite] = {}
         for one in _tests_in(unittest.TestSuite([test])):
@@ -42,7 +42,7 @@ class _Runner(unittest.TextTestRunner):
         _groups.extend(groups.values())
         failed = 0
         context = multiprocessing.get_context("fork")
-        with concurrent.futures.ProcessPoolExecutor(_AT_ONCE, context) as pool:
+        with concurrent.futures.ProcessPoolExecutor(self.at_once, context) as pool:
             for passed, report in pool.map(_run_group, range(len(_groups))):
                 print(report, flush=True)
                 failed += not passed
@@ -50,6 +50,7 @@ class _Runner(unittest.TextTestRunner):
         sys.exit(1 if failed or not _groups else 0)
 
 
-def main() -> None:
+def main(at_once: int = 3) -> None:
     """Replaces unittest.main(). The file must not start a node or a thread before this call."""
+    _Runner.at_once = at_once
     unittest.main(testRunner=_Runner)

@@ -6,7 +6,10 @@
 MORE_TESTS = [
     "//tests/api/basic:cluster_test",
     "//tests/api/basic:leases_test",
+    "//tests/api/basic:limits_test",
+    "//tests/api/basic:producer_test",
     "//tests/api/basic:silence_test",
+    "//tests/api/basic:takeover_test",
     "//tests/api/cli:habits_test",
     "//tests/api/cli:history_test",
     "//tests/api/cli:keys_test",
@@ -178,6 +181,7 @@ LONG_TESTS = {
         "//tests/cluster/chaos:push_checkers_test",
         "//tests/cluster/chaos:result_checkers_test",
         "//tests/cluster/chaos:sqs_checkers_test",
+        "//tests/cluster/chaos:takeover_checkers_test",
         "//tests/cluster/chaos:timeline_test",
         "//tests/cluster/chaos:travel_checkers_test",
         "//tests/cluster/chaos:workflow_checkers_test",

@@ -1,10 +1,13 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+# versions_test.py needs a released binary, so tools/upgrade-test runs it.
+
 [holdfast_python_test(
     name = name,
-    size = "medium",
+    size = "large" if tags else "medium",
     srcs = [
         "basic_node.py",
+        "raw_call.py",
         "//tests/api/features:feature_node.py",
         "//tests/api/features:job_times.py",
         "//tests/api/http:node",
@@ -16,12 +19,20 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//proto/holdfast/basic/v1:sources",
         "//server:holdfast",
         "//server/services/backup:testdata/corpus/format1.hfb",
+        "//tests/data:level9/killed.tar.xz",
     ],
     main = name + ".py",
-    tags = ["no-tsan"],
-) for name in [
-    "calls_test",
-    "cluster_test",
-    "leases_test",
-    "silence_test",
-]]
+    tags = ["no-tsan"] + tags,
+) for name, tags in {
+    "batches_test": [],
+    "calls_test": [],
+    "cluster_test": [],
+    "failover_test": ["slow"],
+    "leases_test": [],
+    "limits_test": [],
+    "outage_test": ["slow"],
+    "patience_test": ["slow"],
+    "producer_test": [],
+    "silence_test": [],
+    "takeover_test": [],
+}.items()]

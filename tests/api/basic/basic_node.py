@@ -2,14 +2,18 @@
 
 import pathlib
 import queue
+import re
 import threading
+import time
 import unittest
-from typing import Any
+from collections.abc import Iterable
+from typing import Any, Self
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 from tests.api.features.feature_node import FeatureNode
+from tests.harness.cluster import member_settings
 from tests.harness.wait import PATIENCE_S, wait_until
 
 SERVICE = "holdfast.basic.v1.JobQueue"
@@ -26,12 +30,18 @@ def message_type(name: str) -> Any:
     return _FACTORY.GetPrototype(_POOL.FindMessageTypeByName(full_name))
 
 
+def pause(seconds: float) -> None:
+    """Gives a wrong result time to appear."""
+    time.sleep(max(seconds, 0))
+
+
 class Worker:
     """An open Reserve call, which a thread reads. It returns once the node has accepted it."""
 
     def __init__(self, call: Any) -> None:
         self.call = call
         self.responses = [next(call)]
+        self.name = str(self.responses[0].call)
         self.jobs: queue.Queue[Any] = queue.Queue()
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
@@ -51,15 +61,27 @@ class Worker:
     def end(self) -> str:
         """Waits until the call ends, and returns the name of its status code."""
         self._reader.join(PATIENCE_S)
-        return str(self.call.code().name)
+        return "still open" if self.is_open() else str(self.call.code().name)
+
+    def is_open(self) -> bool:
+        return self._reader.is_alive()
+
+    def leave(self) -> None:
+        self.call.cancel()
+        self.end()
 
 
 class BasicNode(FeatureNode):
     def __init__(self, test: unittest.TestCase, **settings: Any) -> None:
         super().__init__(test, **settings)
+        self.reconnect()
+
+    def reconnect(self) -> Self:
+        """Opens a new channel, because the old one backs off after a restart."""
         self.channel = grpc.insecure_channel(
             self.address, [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)])
-        test.addCleanup(self.channel.close)
+        self._test.addCleanup(self.channel.close)
+        return self
 
     def _method(self, kind: Any, name: str) -> Any:
         return kind(f"/{SERVICE}/{name}", lambda request: request.SerializeToString(),
@@ -69,13 +91,17 @@ class BasicNode(FeatureNode):
         request = message_type(f"{name}Request")(**fields)
         return self._method(self.channel.unary_unary, name)(request, PATIENCE_S)
 
-    def open(self, timeout: float | None = None, **fields: Any) -> Any:
+    def open(self, timeout: float | None = None, token: str = "", **fields: Any) -> Any:
         """Starts a Reserve call, and reads nothing."""
         request = message_type("ReserveRequest")(**{"queues": ["q"], **fields})
-        return self._method(self.channel.unary_stream, "Reserve")(request, timeout)
+        metadata = [("authorization", f"Bearer {token}")] if token else []
+        return self._method(self.channel.unary_stream, "Reserve")(request, timeout, metadata)
 
     def worker(self, **fields: Any) -> Worker:
         return Worker(self.open(**fields))
+
+    def take_over(self, previous: str, jobs: Iterable[Any], **fields: Any) -> Worker:
+        return self.worker(previous_call=previous, leases=[job.lease for job in jobs], **fields)
 
     def add(self, body: bytes = b"", **fields: Any) -> str:
         return str(self.basic("Enqueue", **{"queue": "q", "body": body, **fields}).id)
@@ -98,6 +124,27 @@ class BasicNode(FeatureNode):
     def lease_left(self, job_id: str) -> float:
         return float(self.job(job_id)["lease_remaining"].rstrip("s"))
 
+    def costs(self, job_id: str) -> tuple[int, ...]:
+        """The job's attempts, failures and losses."""
+        job = self.job(job_id)
+        return tuple(int(job.get(name, 0)) for name in ("attempts", "failures", "losses"))
+
+    def await_abandonment(self, job_id: str) -> None:
+        """The job must have had a longer lease."""
+        wait_until(lambda: self.lease_left(job_id) <= 30, f"job {job_id} to be abandoned")
+
+    def causes(self, subject: str) -> list[str]:
+        return [cause["kind"] for cause in self.ask("why", subject)["causes"]]
+
+    def problem(self, kind: str) -> str:
+        """The message of the first such problem, or ""."""
+        return next((each["message"] for each in self.ask("problems") if each["kind"] == kind), "")
+
+    def paste(self, advice: str) -> None:
+        """Runs the one release command in a command's output."""
+        (command,) = re.findall(r'holdfast (release [^"\n]+)', advice)
+        self.text(command)
+
     def jobs_left(self) -> int:
         counts = self.call("GetQueue", name="q")["counts"]
         states = ("ready", "delayed", "reserved", "buried")
@@ -109,3 +156,8 @@ class BasicNode(FeatureNode):
             self.add(queue="other")
             self._test.assertEqual(self.state(job_id), "ready")
         self._test.assertTrue(worker.jobs.empty())
+
+
+def start_cluster(test: unittest.TestCase, size: int = 3, **settings: Any) -> list[BasicNode]:
+    nodes = [BasicNode(test, **settings, **own) for own in member_settings(size)]
+    return [node.wait_ready() for node in nodes]

@@ -1,19 +1,16 @@
-"""A worker may settle its jobs through any node, also one without a replica of their shard."""
+"""A worker may settle and take over its jobs at any node, also one without their shard."""
 
 import json
 import unittest
 
-from tests.api.basic.basic_node import BasicNode
+from tests.api.basic.basic_node import BasicNode, start_cluster
 from tests.harness import overlap
-from tests.harness.cluster import member_settings
 from tests.harness.wait import wait_until
 
 
 class SettlingElsewhere(unittest.TestCase):
     def start(self, size: int) -> list[BasicNode]:
-        nodes = [BasicNode(self, shards=1, **settings) for settings in member_settings(size)]
-        for node in nodes:
-            node.wait_ready()
+        nodes = start_cluster(self, size, shards=1)
         nodes[0].text("queue set q --max-attempts 5 --backoff-min 1h --backoff-max 1h")
         return nodes
 
@@ -35,10 +32,24 @@ class SettlingElsewhere(unittest.TestCase):
         worker.call.cancel()
         settling.call("PurgeQueue", queue="q")
 
+    def check_takeover(self, old_node: BasicNode, new_node: BasicNode) -> None:
+        named, unnamed = old_node.add(), old_node.add()
+        old = old_node.worker(slots=2)
+        job, _ = old.take(), old.take()
+        new = new_node.take_over(old.name, [job])
+        self.assertEqual(old.end(), "UNAVAILABLE")
+        new_node.await_state(unnamed, "ready")
+        new_node.assert_gets_nothing(new, unnamed)
+        self.assertEqual((new_node.state(named), new_node.costs(unnamed)), ("reserved", (0, 0, 0)))
+        old_node.basic("Delete", lease=job.lease)
+        old_node.basic("Delete", lease=new.take().lease)
+        new.leave()
+
     def test_each_node_frees_the_slots_of_another(self) -> None:
         nodes = self.start(3)
         for place, node in enumerate(nodes):
             self.check_slots(node, nodes[place - 1])
+            self.check_takeover(node, nodes[place - 1])
 
     def test_a_node_without_the_shard_hears_of_its_slots(self) -> None:
         nodes = self.start(4)
@@ -52,6 +63,8 @@ class SettlingElsewhere(unittest.TestCase):
         insider = next(node for node in nodes if node is not outsider)
         self.check_slots(outsider, insider)
         self.check_slots(insider, outsider)
+        self.check_takeover(outsider, insider)
+        self.check_takeover(insider, outsider)
 
 
 if __name__ == "__main__":

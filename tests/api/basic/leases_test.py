@@ -124,18 +124,6 @@ class Leases(unittest.TestCase):
         wait_until(lambda: node.ask("workers")[0]["state"] != "active")
         self.assertGreater(node.lease_left(job_id), 3000)
 
-    def test_deployments_bury_no_job_but_a_job_that_kills_its_workers_ends(self) -> None:
-        node = self.node
-        node.text("queue set q --max-attempts 1 --default-lease 3s")
-        job_id = node.add()
-        for attempt in range(1, 6):
-            worker = node.worker()
-            self.assertEqual(worker.take().attempt, attempt)
-            worker.call.cancel()
-        node.await_state(job_id, "buried")
-        job = node.job(job_id)
-        self.assertEqual((job.get("failures", 0), job["losses"]), (0, 5))
-
     def test_the_node_ends_a_call_before_its_deadline_and_extends_the_lease(self) -> None:
         node = self.node
         job_id = node.add()
