@@ -305,6 +305,7 @@ TEST(Http2SessionTest, StreamReadsNoMessageAfterItsDeadline) {
 
 TEST(Http2SessionTest, BadCallFailsAloneAndNeverReachesItsHandler) {
   const std::string good = GrpcMessage("x");
+  const std::string huge = BigEndian(UINT32_MAX, 5) + std::string(1000, 'x');
   Fields many;
   for (int i = 0; i < 500; ++i) many["m" + std::to_string(i)] = "";
   const struct {
@@ -326,7 +327,7 @@ TEST(Http2SessionTest, BadCallFailsAloneAndNeverReachesItsHandler) {
       {"half a message", {}, good.substr(0, 6), "200", grpc::INTERNAL},
       {"undeclared compression", {}, "\x01" + good.substr(1), "200", grpc::INTERNAL},
       {"not protobuf", {}, BigEndian(1, 5) + "\xff", "200", grpc::INVALID_ARGUMENT},
-      {"4 GiB", {}, BigEndian(UINT32_MAX, 5) + std::string(16, 'x'), "200", grpc::INVALID_ARGUMENT},
+      {"4 GiB", {}, huge, "200", grpc::INVALID_ARGUMENT},
   };
   for (const auto& each : cases) {
     SCOPED_TRACE(each.name);

@@ -42,7 +42,7 @@ TEST(MessageReaderTest, AnySplitGivesTheSameMessagesAndSkipsAnOversizedOne) {
                                              "0:",
                                              "600:" + std::string(rpc::kOversizedHeadBytes, 'x'),
                                              "3:zip",
-                                             "600:" + std::string(rpc::kOversizedHeadBytes, 'z'),
+                                             "600:" + std::string(kReaderBytesMax + 1, 'z'),
                                              "4:last"};
   for (size_t piece = 1; piece <= stream.size(); ++piece) {
     MessageReader reader;
@@ -98,7 +98,9 @@ TEST(MessageReaderTest, MessageFarOverTheLimitHasItsHeadButNoExactSize) {
     reader.Append(Prefixed(1, Deflated(text)) + Prefixed(0, "next"));
     rpc::Received message;
     ASSERT_EQ(reader.Peek(kReaderBytesMax, AlwaysRoom, &message), ReaderResult::kMessage);
-    EXPECT_EQ(message.bytes, text.substr(0, rpc::kOversizedHeadBytes));
+    // Decompression stops at the limit, which here is smaller than a head.
+    EXPECT_EQ(message.bytes,
+              text.substr(0, text == noise ? rpc::kOversizedHeadBytes : kReaderBytesMax + 1));
     EXPECT_GT(message.size, kReaderBytesMax);
     EXPECT_FALSE(message.is_size_exact);
     reader.Pop();
