@@ -108,9 +108,12 @@ class Examples(Lab):
             [first] = queue.workers
             # These connect only after the freeze.
             second = queue.start_worker()
-            second.await_started(queue.add(1, 0, 0)[0])
+            queue.add(0, 0)
             first.wait_until(first.fail_overs, "the worker to leave", timeout_s=60)
             queue.check_none_lost()
+            first.signal(signal.SIGTERM)
+            queue.await_exit(first)
+            second.await_started(*queue.add(0))
 
         nodes = self.nodes()
         queues = self.queues(nodes, lease_s=12)
@@ -359,6 +362,7 @@ class Examples(Lab):
                     self.assertGreater(rejected.wait(), 0)
                     self.assertIn(message, rejected.output().lower())
                     self.assertEqual(rejected.fail_overs(), 0, rejected.output())
+            queue.workers.clear()  # Later checks expect no rejection.
 
         cluster = self.enterContext(ProxiedCluster())
         cluster.start(lab.HOLDFAST)
