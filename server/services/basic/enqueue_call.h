@@ -14,7 +14,7 @@ namespace holdfast {
 void StartBasicEnqueue(const CallEnvironment& environment, rpc::Call* call,
                        const basic::v1::EnqueueRequest* request,
                        basic::v1::EnqueueResponse* response);
-// UNIMPLEMENTED below kLevelOfGuards, where a shard could add only some of the jobs.
+// FEATURE_LEVEL_TOO_LOW below kLevelOfGuards, where a shard could add only some of the jobs.
 void StartBasicEnqueue(const CallEnvironment& environment, rpc::Call* call,
                        const basic::v1::EnqueueManyRequest* request,
                        basic::v1::EnqueueManyResponse* response);

@@ -1,5 +1,6 @@
 """What each call of the basic API does, on one node."""
 
+import base64
 import pathlib
 import socket
 import time
@@ -15,6 +16,8 @@ from tests.harness.wait import PATIENCE_S
 
 MIB = 1 << 20
 OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
+# A well-formed key of the full API.
+WORK_STREAM_KEY = base64.urlsafe_b64encode(bytes(16) + b"\x01\x81" + b"\x80" * 7 + b"\x40\x00")
 
 
 class Calls(unittest.TestCase):
@@ -45,6 +48,64 @@ class Calls(unittest.TestCase):
             node.basic("Delete", lease=job.lease, result=b"sent")
         self.assertEqual(node.text(f"jobs wait {urgent}").strip(), "sent")
         self.assertEqual(worker.take().id, later)
+
+    def test_a_job_has_its_time_a_rising_token_and_a_mark_on_its_last_attempt(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 2")
+        began = time.time()
+        job_id = node.add()
+        ended = time.time()
+        worker = node.worker()
+        jobs = []
+        for _ in range(3):
+            jobs.append(worker.take())
+            node.basic("Fail", lease=jobs[-1].lease, delay_seconds=0)
+            if jobs[-1].last_attempt:
+                self.assertEqual(node.state(job_id), "buried")
+                node.call("KickJobs", job_ids=[job_id])
+        self.assertEqual([(job.attempt, job.last_attempt) for job in jobs],
+                         [(1, False), (2, True), (1, False)])
+        self.assertTrue(0 < jobs[0].fencing_token < jobs[1].fencing_token < jobs[2].fencing_token)
+        (enqueued,) = {job.enqueue_time_ms for job in jobs}
+        self.assertTrue(began - 2 < enqueued / 1000 < ended + 2)
+
+    def test_several_queues_are_served_by_priority_and_age_in_any_order(self) -> None:
+        node = self.node
+        ids = [node.add(queue=name) for name in "abcdba"]
+        ids.insert(0, node.add(queue="c", priority=1))
+        worker = node.worker(queues=list("dcba"))
+        for job_id in ids:
+            job = worker.take()
+            self.assertEqual(job.id, job_id)
+            node.basic("Delete", lease=job.lease)
+
+    def test_a_settlement_after_a_restore_names_the_restore(self) -> None:
+        node, folder = self.node, self.enterContext(temporary_folder())
+        node.add()
+        later = node.add(queue="later")
+        leases = [node.worker().take().lease]
+        node.text(f"backup create {folder}/backup")
+        leases.append(node.worker(queues=["later"]).take().lease)
+        node.kill()
+        run(HOLDFAST, "backup", "restore", f"{folder}/backup", "--data-dir", f"{folder}/data")
+        node = BasicNode(self, data_dir=f"{folder}/data", shards=None).wait_ready()
+        for lease in leases:
+            for name in ("Delete", "Fail"):
+                self.assertRegex(node.refusal(name, lease=lease), "^ABORTED: .* restored from a")
+        self.assertEqual((node.jobs_left(), node.state(later)), (1, "ready"))
+
+    def test_a_settlement_of_a_job_that_was_given_back_names_the_takeover(self) -> None:
+        node = self.node
+        job_id = node.add()
+        worker = node.worker()
+        lease = worker.take().lease
+        worker.leave()
+        self.assertEqual(node.take_over(worker.name, [], stopping=True).end(), "OK")
+        node.await_state(job_id, "ready")
+        for name in ("Delete", "Fail"):
+            self.assertRegex(node.refusal(name, lease=lease), "^ABORTED: .* given back .* leases")
+        node.worker().take()
+        self.assertRegex(node.refusal("Delete", lease=lease), "^ABORTED: .* handed out again")
 
     def test_other_protocols_share_the_jobs(self) -> None:
         node = self.node
@@ -96,6 +157,15 @@ class Calls(unittest.TestCase):
             ("Reserve", {"queues": []}, "INVALID_ARGUMENT: queues"),
             ("Reserve", {"slots": 1001}, "INVALID_ARGUMENT: slots"),
             ("Reserve", {"max_run_seconds": 30 * 86400 + 1}, "INVALID_ARGUMENT: max_run_seconds"),
+            ("Reserve", {"worker": "w" * 256}, "INVALID_ARGUMENT: worker"),
+            ("Reserve", {"worker": "a\nb"}, "INVALID_ARGUMENT: worker"),
+            ("Reserve", {"previous_call": lease}, "INVALID_ARGUMENT: previous_call"),
+            ("Reserve", {"previous_call": WORK_STREAM_KEY}, "INVALID_ARGUMENT: previous_call"),
+            ("Reserve", {"leases": [lease, lease, job_id]}, r"INVALID_ARGUMENT: leases\[2\]: "),
+            ("Reserve", {"leases": [lease] * 10_001}, "INVALID_ARGUMENT: leases: has 10001"),
+            ("Wait", {}, "INVALID_ARGUMENT: id"),
+            ("Wait", {"id": lease}, "INVALID_ARGUMENT: id"),
+            ("Wait", {"id": job_id, "wait_seconds": 3601}, "INVALID_ARGUMENT: wait_seconds"),
             ("Delete", {}, "INVALID_ARGUMENT: lease: is required"),
             ("Delete", {"lease": job_id}, "INVALID_ARGUMENT: lease: did not come from Reserve"),
             ("Fail", {"lease": lease + " "}, "INVALID_ARGUMENT: lease"),
@@ -228,8 +298,8 @@ class Calls(unittest.TestCase):
         file = descriptor_pb2.FileDescriptorProto.FromString(encoded)
         comments = {tuple(place.path): place.leading_comments
                     for place in file.source_code_info.location}
-        self.assertEqual(file.service[0].method[1].name, "Reserve")
-        self.assertIn("Sends a job whenever", comments[6, 0, 2, 1])
+        self.assertEqual(file.service[0].method[3].name, "Reserve")
+        self.assertIn("Sends a job whenever", comments[6, 0, 2, 3])
 
 
 if __name__ == "__main__":

@@ -39,12 +39,21 @@ class BasicApi(InFolder):
 
     def test_a_worker_whose_token_expires_keeps_its_job(self) -> None:
         job_id = self.add()
-        call = reserve(self.node.grpc(self.node.token("worker", "work:mail", lifetime="4s")))
+        client = self.node.grpc(self.node.token("worker", "work:mail", lifetime="4s"))
+        call = reserve(client)
         (job,) = next(call)["jobs"]
-        self.assertEqual(end_of(call), "UNAUTHENTICATED")
+        # After UNAUTHENTICATED, a worker would exit, even if it had a newer token.
+        self.assertEqual(end_of(call), "UNAVAILABLE")
+        self.assertEqual(client.code("JobQueue/Reserve", queues=["mail"]), "UNAUTHENTICATED")
         wait_until(lambda: self.lease_left(job_id) > 3000)
         renewed = self.node.grpc(self.node.token("renewed", "work:mail"))
         self.assertEqual(renewed.code("JobQueue/Delete", lease=job["lease"]), "OK")
+
+    def test_expiry_ends_a_wait_with_a_temporary_error(self) -> None:
+        job = self.node.admin.call("JobQueue/Enqueue", queue="mail", keep_result_seconds=600)
+        client = self.node.grpc(self.node.token("producer", "enqueue:mail", lifetime="4s"))
+        codes = [client.code("JobQueue/Wait", id=job["id"], wait_seconds=600) for _ in range(2)]
+        self.assertEqual(codes, ["UNAVAILABLE", "UNAUTHENTICATED"])
 
     def test_a_forged_lease_reaches_no_job_and_no_slot_of_another_tenant(self) -> None:
         first, second = self.add(), self.add()
@@ -80,6 +89,23 @@ class BasicApi(InFolder):
             (job,) = next(call)["jobs"]
             self.assertEqual((job["id"], client.code("JobQueue/Delete", lease=job["lease"])),
                              (job_id, "OK"))
+
+    def test_a_producer_waits_only_for_its_own_queues_and_until_it_is_revoked(self) -> None:
+        client = self.node.grpc(self.node.token("producer", "enqueue:mail"))
+        own, foreign = (self.node.add_job(name, keep_finished="600s") for name in ("mail", "other"))
+        self.assertEqual(client.code("JobQueue/Wait", id=own, wait_seconds=0), "OK")
+        self.assertEqual(client.code("JobQueue/Wait", id=foreign), "NOT_FOUND")
+        waiting = client.start("JobQueue/Wait", iter([{"id": own, "wait_seconds": 3600}]))
+        self.assertEqual(client.code("JobQueue/Wait", id=own, wait_seconds=1), "OK")
+        self.node.admin.call("Tokens/RevokeToken", name="producer")
+        self.assertEqual(end_of(waiting), "UNAUTHENTICATED")
+
+    def test_a_batch_reaches_no_other_queue_and_counts_each_job_against_a_quota(self) -> None:
+        client = self.node.grpc(self.node.token("many", "enqueue:mail", limits={"stored_jobs": 3}))
+        for jobs, code in [([{"queue": "other"}], "INVALID_ARGUMENT"),
+                           ([{}] * 4, "INVALID_ARGUMENT"), ([{}] * 2, "OK"),
+                           ([{}] * 2, "RESOURCE_EXHAUSTED")]:
+            self.assertEqual(client.code("JobQueue/EnqueueMany", queue="mail", jobs=jobs), code)
 
     def test_quotas_stop_the_producer(self) -> None:
         for name, limits in [("stored", {"stored_jobs": 3}), ("rate", {"calls_per_second": 1})]:

@@ -123,6 +123,10 @@ class Matrix(InFolder):
             return pair | {"all": True} if "all" in fields else pair
         if name in ("JobQueue/Delete", "JobQueue/Fail"):
             return {"lease": "{job_id}:{token}:1:1:1:1:mail".format(**node.add_lease("mail"))}
+        if name == "JobQueue/Reserve":
+            return {"queues": ["mail"]}
+        if name == "JobQueue/Wait":
+            return {"id": node.add_job("mail", keep_finished="600s"), "wait_seconds": 0}
         if name == "Holdfast/ReportLeases":
             key = bytes(16) + b"\x01" + b"\x81" + b"\x80" * 7 + b"\x40\x00"
             return {"stream_key": base64.b64encode(key).decode(), "queues": ["mail"]}
