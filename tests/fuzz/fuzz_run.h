@@ -16,7 +16,7 @@ namespace holdfast::testing {
 
 struct FuzzOptions {
   std::string binary;                    // holdfast
-  std::vector<std::string> descriptors;  // FileDescriptorSets with imports and comments
+  std::vector<std::string> descriptors;  // descriptor sets, with imports and comments
   std::string directory;                 // an empty one, for data and logs
   int nodes = 1;
   int callers = 8;

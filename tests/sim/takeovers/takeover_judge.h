@@ -1,7 +1,7 @@
 // Models the leases of one shard from its committed commands, and compares the model with the jobs
 // after each command. README.md has the rules.
 //
-// REQUIRES: only SlotWorkers take jobs, and no job is ever buried or cancelled.
+// REQUIRES: only a SlotWorker takes jobs, and no job is ever buried or cancelled.
 // Thread-safety: thread-compatible. Ownership: the jobs outlive it.
 
 #ifndef HOLDFAST_TESTS_SIM_TAKEOVERS_TAKEOVER_JUDGE_H_
