@@ -508,7 +508,7 @@ type Problem struct {
 	// outbox_stuck, worker_stuck, worker_blocked, batch_open, subscriber_down, subscriber_held,
 	// subscriber_late, subscriber_unfinished, subscriber_paced, queue_unmatched,
 	// group_suspended, group_full, workflow_stranded, workers_too_old, queue_awaits_answers,
-	// queue_dead_letters, subscriber_failing or schedule_doubtful.
+	// queue_dead_letters, subscriber_failing, worker_no_contact or schedule_doubtful.
 	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,
 	// data_damaged, slow_sync, link_broken, clock_offset, standby_unprotected, node_open,
 	// file_damaged, start_blocked or log_lines_dropped. For the cluster: one_disk, voters_split,
@@ -926,7 +926,15 @@ type Worker struct {
 	KnowsWaits bool `protobuf:"varint,13,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
 	// True: its Work stream has had neither credits nor jobs for a second, so it gets no jobs. Never
 	// set for Holdfast's libraries, which withhold credits only while they are busy.
-	LacksCredits  bool `protobuf:"varint,14,opt,name=lacks_credits,json=lacksCredits,proto3" json:"lacks_credits,omitempty"`
+	LacksCredits bool `protobuf:"varint,14,opt,name=lacks_credits,json=lacksCredits,proto3" json:"lacks_credits,omitempty"`
+	// Since when a basic worker has not responded to a ping. It gets no jobs until it does. Unset: no
+	// ping is overdue.
+	SilentTime *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=silent_time,json=silentTime,proto3" json:"silent_time,omitempty"`
+	// True: a basic worker's call has ended, as at its deadline, but the node still keeps its jobs.
+	LacksCall bool `protobuf:"varint,16,opt,name=lacks_call,json=lacksCall,proto3" json:"lacks_call,omitempty"`
+	// True: a basic worker only finishes the jobs that it has. It has no `queues`, so only callers
+	// that may inspect all queues see it.
+	Stopping      bool `protobuf:"varint,17,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1055,6 +1063,27 @@ func (x *Worker) GetKnowsWaits() bool {
 func (x *Worker) GetLacksCredits() bool {
 	if x != nil {
 		return x.LacksCredits
+	}
+	return false
+}
+
+func (x *Worker) GetSilentTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SilentTime
+	}
+	return nil
+}
+
+func (x *Worker) GetLacksCall() bool {
+	if x != nil {
+		return x.LacksCall
+	}
+	return false
+}
+
+func (x *Worker) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
 	}
 	return false
 }
@@ -2460,7 +2489,9 @@ type ListNodeWorkersResponse struct {
 	// Unset: the request did not ask for them, or the node is older.
 	Waits *NodeWaits `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`
 	// The log of `log_of`. Unset: the node has none.
-	Log           *holdfastv1.JobLog `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
+	Log *holdfastv1.JobLog `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
+	// As `holders`, with the state of each worker, but not its queues. Older nodes send none.
+	Workers       []*Worker `protobuf:"bytes,5,rep,name=workers,proto3" json:"workers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2519,6 +2550,13 @@ func (x *ListNodeWorkersResponse) GetWaits() *NodeWaits {
 func (x *ListNodeWorkersResponse) GetLog() *holdfastv1.JobLog {
 	if x != nil {
 		return x.Log
+	}
+	return nil
+}
+
+func (x *ListNodeWorkersResponse) GetWorkers() []*Worker {
+	if x != nil {
+		return x.Workers
 	}
 	return nil
 }
@@ -2675,7 +2713,7 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x13ListWorkersResponse\x124\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1a.holdfast.manage.v1.WorkerR\aworkers\x12\x1c\n" +
 	"\ttruncated\x18\x02 \x01(\bR\ttruncated\x120\n" +
-	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xfb\x04\n" +
+	"\x14unreachable_node_ids\x18\x03 \x03(\x04R\x12unreachableNodeIds\"\xf3\x05\n" +
 	"\x06Worker\x127\n" +
 	"\bidentity\x18\x01 \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\bidentity\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x17\n" +
@@ -2693,7 +2731,12 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"stuck_time\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tstuckTime\x12\x1f\n" +
 	"\vknows_waits\x18\r \x01(\bR\n" +
 	"knowsWaits\x12#\n" +
-	"\rlacks_credits\x18\x0e \x01(\bR\flacksCreditsB\f\n" +
+	"\rlacks_credits\x18\x0e \x01(\bR\flacksCredits\x12;\n" +
+	"\vsilent_time\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"silentTime\x12\x1d\n" +
+	"\n" +
+	"lacks_call\x18\x10 \x01(\bR\tlacksCall\x12\x1a\n" +
+	"\bstopping\x18\x11 \x01(\bR\bstoppingB\f\n" +
 	"\n" +
 	"_held_jobs\"j\n" +
 	"\x14GroupFailuresRequest\x12\x14\n" +
@@ -2811,12 +2854,13 @@ const file_holdfast_manage_v1_manage_proto_rawDesc = "" +
 	"\x04list\x18\x02 \x01(\v2&.holdfast.manage.v1.ListWorkersRequestR\x04list\x125\n" +
 	"\x06leases\x18\x03 \x03(\v2\x1d.holdfast.manage.v1.HeldLeaseR\x06leases\x12:\n" +
 	"\x05waits\x18\x04 \x01(\v2$.holdfast.manage.v1.NodeWaitsRequestR\x05waits\x12)\n" +
-	"\x06log_of\x18\x05 \x01(\v2\x12.holdfast.v1.LeaseR\x05logOf\"\xe4\x01\n" +
+	"\x06log_of\x18\x05 \x01(\v2\x12.holdfast.v1.LeaseR\x05logOf\"\x9a\x02\n" +
 	"\x17ListNodeWorkersResponse\x12;\n" +
 	"\x04list\x18\x01 \x01(\v2'.holdfast.manage.v1.ListWorkersResponseR\x04list\x120\n" +
 	"\aholders\x18\x02 \x03(\v2\x16.holdfast.v1.JobHolderR\aholders\x123\n" +
 	"\x05waits\x18\x03 \x01(\v2\x1d.holdfast.manage.v1.NodeWaitsR\x05waits\x12%\n" +
-	"\x03log\x18\x04 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\"^\n" +
+	"\x03log\x18\x04 \x01(\v2\x13.holdfast.v1.JobLogR\x03log\x124\n" +
+	"\aworkers\x18\x05 \x03(\v2\x1a.holdfast.manage.v1.WorkerR\aworkers\"^\n" +
 	"\x10GetDemandRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x124\n" +
 	"\bjob_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ajobTime\"+\n" +
@@ -2956,74 +3000,76 @@ var file_holdfast_manage_v1_manage_proto_depIdxs = []int32{
 	31, // 12: holdfast.manage.v1.Worker.last_heard_time:type_name -> google.protobuf.Timestamp
 	31, // 13: holdfast.manage.v1.Worker.busy_time:type_name -> google.protobuf.Timestamp
 	31, // 14: holdfast.manage.v1.Worker.stuck_time:type_name -> google.protobuf.Timestamp
-	14, // 15: holdfast.manage.v1.GroupFailuresResponse.groups:type_name -> holdfast.manage.v1.FailureGroup
-	35, // 16: holdfast.manage.v1.GroupFailuresResponse.warnings:type_name -> holdfast.v1.CallWarning
-	36, // 17: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
-	31, // 18: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
-	31, // 19: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
-	37, // 20: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
-	2,  // 21: holdfast.manage.v1.ListWorkflowsRequest.state:type_name -> holdfast.manage.v1.WorkflowState
-	38, // 22: holdfast.manage.v1.ListWorkflowsResponse.jobs:type_name -> holdfast.v1.Job
-	36, // 23: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
-	37, // 24: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
-	3,  // 25: holdfast.manage.v1.CountJobsRequest.action:type_name -> holdfast.manage.v1.TaskAction
-	35, // 26: holdfast.manage.v1.CountJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
-	3,  // 27: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
-	36, // 28: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
-	37, // 29: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
-	19, // 30: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
-	39, // 31: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
-	19, // 32: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
-	4,  // 33: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
-	31, // 34: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
-	31, // 35: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
-	35, // 36: holdfast.manage.v1.Task.warnings:type_name -> holdfast.v1.CallWarning
-	21, // 37: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
-	40, // 38: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
-	9,  // 39: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
-	26, // 40: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
-	41, // 41: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
-	40, // 42: holdfast.manage.v1.ListNodeWorkersRequest.log_of:type_name -> holdfast.v1.Lease
-	10, // 43: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
-	42, // 44: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
-	43, // 45: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
-	44, // 46: holdfast.manage.v1.ListNodeWorkersResponse.log:type_name -> holdfast.v1.JobLog
-	39, // 47: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
-	5,  // 48: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
-	9,  // 49: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
-	12, // 50: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
-	15, // 51: holdfast.manage.v1.Manage.ListWorkflows:input_type -> holdfast.manage.v1.ListWorkflowsRequest
-	17, // 52: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
-	29, // 53: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
-	45, // 54: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
-	46, // 55: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
-	47, // 56: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
-	48, // 57: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
-	20, // 58: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
-	22, // 59: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
-	24, // 60: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
-	23, // 61: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
-	27, // 62: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
-	6,  // 63: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
-	10, // 64: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
-	13, // 65: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
-	16, // 66: holdfast.manage.v1.Manage.ListWorkflows:output_type -> holdfast.manage.v1.ListWorkflowsResponse
-	18, // 67: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
-	30, // 68: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
-	49, // 69: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
-	50, // 70: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
-	51, // 71: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
-	52, // 72: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
-	21, // 73: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
-	21, // 74: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
-	25, // 75: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
-	21, // 76: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
-	28, // 77: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
-	63, // [63:78] is the sub-list for method output_type
-	48, // [48:63] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	31, // 15: holdfast.manage.v1.Worker.silent_time:type_name -> google.protobuf.Timestamp
+	14, // 16: holdfast.manage.v1.GroupFailuresResponse.groups:type_name -> holdfast.manage.v1.FailureGroup
+	35, // 17: holdfast.manage.v1.GroupFailuresResponse.warnings:type_name -> holdfast.v1.CallWarning
+	36, // 18: holdfast.manage.v1.FailureGroup.state:type_name -> holdfast.v1.JobState
+	31, // 19: holdfast.manage.v1.FailureGroup.first_time:type_name -> google.protobuf.Timestamp
+	31, // 20: holdfast.manage.v1.FailureGroup.last_time:type_name -> google.protobuf.Timestamp
+	37, // 21: holdfast.manage.v1.FailureGroup.filter:type_name -> holdfast.v1.JobFilter
+	2,  // 22: holdfast.manage.v1.ListWorkflowsRequest.state:type_name -> holdfast.manage.v1.WorkflowState
+	38, // 23: holdfast.manage.v1.ListWorkflowsResponse.jobs:type_name -> holdfast.v1.Job
+	36, // 24: holdfast.manage.v1.CountJobsRequest.state:type_name -> holdfast.v1.JobState
+	37, // 25: holdfast.manage.v1.CountJobsRequest.filter:type_name -> holdfast.v1.JobFilter
+	3,  // 26: holdfast.manage.v1.CountJobsRequest.action:type_name -> holdfast.manage.v1.TaskAction
+	35, // 27: holdfast.manage.v1.CountJobsResponse.warnings:type_name -> holdfast.v1.CallWarning
+	3,  // 28: holdfast.manage.v1.TaskSpec.action:type_name -> holdfast.manage.v1.TaskAction
+	36, // 29: holdfast.manage.v1.TaskSpec.state:type_name -> holdfast.v1.JobState
+	37, // 30: holdfast.manage.v1.TaskSpec.filter:type_name -> holdfast.v1.JobFilter
+	19, // 31: holdfast.manage.v1.StartTaskRequest.spec:type_name -> holdfast.manage.v1.TaskSpec
+	39, // 32: holdfast.manage.v1.StartTaskRequest.request_id_lifetime:type_name -> google.protobuf.Duration
+	19, // 33: holdfast.manage.v1.Task.spec:type_name -> holdfast.manage.v1.TaskSpec
+	4,  // 34: holdfast.manage.v1.Task.state:type_name -> holdfast.manage.v1.TaskState
+	31, // 35: holdfast.manage.v1.Task.create_time:type_name -> google.protobuf.Timestamp
+	31, // 36: holdfast.manage.v1.Task.end_time:type_name -> google.protobuf.Timestamp
+	35, // 37: holdfast.manage.v1.Task.warnings:type_name -> holdfast.v1.CallWarning
+	21, // 38: holdfast.manage.v1.ListTasksResponse.tasks:type_name -> holdfast.manage.v1.Task
+	40, // 39: holdfast.manage.v1.HeldLease.lease:type_name -> holdfast.v1.Lease
+	9,  // 40: holdfast.manage.v1.ListNodeWorkersRequest.list:type_name -> holdfast.manage.v1.ListWorkersRequest
+	26, // 41: holdfast.manage.v1.ListNodeWorkersRequest.leases:type_name -> holdfast.manage.v1.HeldLease
+	41, // 42: holdfast.manage.v1.ListNodeWorkersRequest.waits:type_name -> holdfast.manage.v1.NodeWaitsRequest
+	40, // 43: holdfast.manage.v1.ListNodeWorkersRequest.log_of:type_name -> holdfast.v1.Lease
+	10, // 44: holdfast.manage.v1.ListNodeWorkersResponse.list:type_name -> holdfast.manage.v1.ListWorkersResponse
+	42, // 45: holdfast.manage.v1.ListNodeWorkersResponse.holders:type_name -> holdfast.v1.JobHolder
+	43, // 46: holdfast.manage.v1.ListNodeWorkersResponse.waits:type_name -> holdfast.manage.v1.NodeWaits
+	44, // 47: holdfast.manage.v1.ListNodeWorkersResponse.log:type_name -> holdfast.v1.JobLog
+	11, // 48: holdfast.manage.v1.ListNodeWorkersResponse.workers:type_name -> holdfast.manage.v1.Worker
+	39, // 49: holdfast.manage.v1.GetDemandRequest.job_time:type_name -> google.protobuf.Duration
+	5,  // 50: holdfast.manage.v1.Manage.GetOverview:input_type -> holdfast.manage.v1.GetOverviewRequest
+	9,  // 51: holdfast.manage.v1.Manage.ListWorkers:input_type -> holdfast.manage.v1.ListWorkersRequest
+	12, // 52: holdfast.manage.v1.Manage.GroupFailures:input_type -> holdfast.manage.v1.GroupFailuresRequest
+	15, // 53: holdfast.manage.v1.Manage.ListWorkflows:input_type -> holdfast.manage.v1.ListWorkflowsRequest
+	17, // 54: holdfast.manage.v1.Manage.CountJobs:input_type -> holdfast.manage.v1.CountJobsRequest
+	29, // 55: holdfast.manage.v1.Manage.GetDemand:input_type -> holdfast.manage.v1.GetDemandRequest
+	45, // 56: holdfast.manage.v1.Manage.Why:input_type -> holdfast.manage.v1.WhyRequest
+	46, // 57: holdfast.manage.v1.Manage.ListTransit:input_type -> holdfast.manage.v1.ListTransitRequest
+	47, // 58: holdfast.manage.v1.Manage.ListTransitJobs:input_type -> holdfast.manage.v1.ListTransitJobsRequest
+	48, // 59: holdfast.manage.v1.Manage.DeleteTransitJobs:input_type -> holdfast.manage.v1.DeleteTransitJobsRequest
+	20, // 60: holdfast.manage.v1.Manage.StartTask:input_type -> holdfast.manage.v1.StartTaskRequest
+	22, // 61: holdfast.manage.v1.Manage.GetTask:input_type -> holdfast.manage.v1.GetTaskRequest
+	24, // 62: holdfast.manage.v1.Manage.ListTasks:input_type -> holdfast.manage.v1.ListTasksRequest
+	23, // 63: holdfast.manage.v1.Manage.CancelTask:input_type -> holdfast.manage.v1.CancelTaskRequest
+	27, // 64: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:input_type -> holdfast.manage.v1.ListNodeWorkersRequest
+	6,  // 65: holdfast.manage.v1.Manage.GetOverview:output_type -> holdfast.manage.v1.Overview
+	10, // 66: holdfast.manage.v1.Manage.ListWorkers:output_type -> holdfast.manage.v1.ListWorkersResponse
+	13, // 67: holdfast.manage.v1.Manage.GroupFailures:output_type -> holdfast.manage.v1.GroupFailuresResponse
+	16, // 68: holdfast.manage.v1.Manage.ListWorkflows:output_type -> holdfast.manage.v1.ListWorkflowsResponse
+	18, // 69: holdfast.manage.v1.Manage.CountJobs:output_type -> holdfast.manage.v1.CountJobsResponse
+	30, // 70: holdfast.manage.v1.Manage.GetDemand:output_type -> holdfast.manage.v1.GetDemandResponse
+	49, // 71: holdfast.manage.v1.Manage.Why:output_type -> holdfast.manage.v1.WhyResponse
+	50, // 72: holdfast.manage.v1.Manage.ListTransit:output_type -> holdfast.manage.v1.ListTransitResponse
+	51, // 73: holdfast.manage.v1.Manage.ListTransitJobs:output_type -> holdfast.manage.v1.ListTransitJobsResponse
+	52, // 74: holdfast.manage.v1.Manage.DeleteTransitJobs:output_type -> holdfast.manage.v1.DeleteTransitJobsResponse
+	21, // 75: holdfast.manage.v1.Manage.StartTask:output_type -> holdfast.manage.v1.Task
+	21, // 76: holdfast.manage.v1.Manage.GetTask:output_type -> holdfast.manage.v1.Task
+	25, // 77: holdfast.manage.v1.Manage.ListTasks:output_type -> holdfast.manage.v1.ListTasksResponse
+	21, // 78: holdfast.manage.v1.Manage.CancelTask:output_type -> holdfast.manage.v1.Task
+	28, // 79: holdfast.manage.v1.NodeWorkers.ListNodeWorkers:output_type -> holdfast.manage.v1.ListNodeWorkersResponse
+	65, // [65:80] is the sub-list for method output_type
+	50, // [50:65] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_manage_v1_manage_proto_init() }

@@ -171,8 +171,8 @@ type WaitCause struct {
 	// cancelling, awaits_ack, target_full, too_large, target_refuses, in_transit, batch_open,
 	// children, child_missing, sleep, group_suspended, standby_slow, subscriber_behind, timer,
 	// message, answer, workers_too_old, descendants, pending, group_full, job_returns, topic,
-	// subscriber_failing. More may be added. A job that waits for children has one cause `children`
-	// for each level of its workflow, and then those of the deepest child.
+	// subscriber_failing, no_contact. More may be added. A job that waits for children has one cause
+	// `children` for each level of its workflow, and then those of the deepest child.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// A clause for people that can follow the summary. It begins in lower case, and has no full stop.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
