@@ -1,11 +1,12 @@
 // Brings the engine's callbacks and timers to an object that is bound to one loop. After each
-// event, the object gets Advance.
+// event, or after the last of those that were posted together, the object gets Advance.
 //
 // Thread-safety: loop-bound, except for Post. Tasks that are left at its destruction do nothing.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BASIC_LOOP_TASKS_H_
 #define HOLDFAST_SERVER_SERVICES_BASIC_LOOP_TASKS_H_
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -43,7 +44,13 @@ class LoopTasks {
 
   template <class Change>
   void Post(Change change) {
-    loop_->PostInBatch(TaskOf(std::move(change)));
+    ++posted_;
+    loop_->PostInBatch([this, alive = std::weak_ptr(alive_), change = std::move(change)]() mutable {
+      if (alive.expired()) return;
+      change();
+      // So the slots that one entry of the log frees share a reserve.
+      if (--posted_ == 0) owner_->Advance();
+    });
   }
 
   // A callback for the engine that posts `then(result)`.
@@ -69,6 +76,7 @@ class LoopTasks {
   Executor* const loop_;
   Owner* const owner_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  std::atomic<size_t> posted_ = 0;  // tasks that have not run yet
   size_t awaited_ = 0;
   MonotonicTime wake_at_ = MonotonicTime::InfiniteFuture();  // of the earliest timer
   MonotonicTime thawed_at_ = MonotonicTime::InfinitePast();

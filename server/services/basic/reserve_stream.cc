@@ -11,6 +11,7 @@
 #include "server/auth/call_guard.h"
 #include "server/auth/caller.h"
 #include "server/services/basic/basic_messages.h"
+#include "server/services/basic/loop_local.h"
 #include "server/services/calls/unary.h"
 #include "server/services/jobs/stream_key.h"
 
@@ -25,8 +26,10 @@ constexpr absl::Duration kBasicDeadlineMargin = absl::Seconds(2);
 constexpr absl::Duration kBasicReserveWait = absl::Hours(1);
 constexpr absl::Duration kBasicReservePause = absl::Milliseconds(10);
 constexpr absl::Duration kBasicRoomPause = absl::Milliseconds(250);
-// After this silence, a worker must respond to a ping before its next job. Proxies limit pings.
+// A worker must respond to a ping before its next job if it has been silent for this long, or for
+// the shorter time since it was sent a job.
 constexpr int64_t kBasicSilenceMicros = 10'000'000;
+constexpr int64_t kBasicUnansweredMicros = 1'000'000;
 // How long a job waits for that response, or for the settlement that frees its slot.
 constexpr absl::Duration kBasicHoldTime = absl::Seconds(1);
 // After the end: how long the worker waits for its status, and how long a node repeats commands
@@ -67,9 +70,12 @@ MonotonicTime EndBeforeDeadline(const rpc::Call& call) {
 }
 
 // By Holder::n.
-absl::flat_hash_map<uint64_t, ReserveStream*>& StreamsOfThisLoop() {
-  thread_local absl::flat_hash_map<uint64_t, ReserveStream*> streams;
-  return streams;
+using BasicStreams = absl::flat_hash_map<uint64_t, ReserveStream*>;
+
+ReserveStream* FindBasicStream(const Executor* loop, const Holder& holder) {
+  const BasicStreams& streams = LoopLocal<BasicStreams>(loop);
+  const auto found = streams.find(holder.n);
+  return found == streams.end() ? nullptr : found->second;
 }
 
 }  // namespace
@@ -91,13 +97,20 @@ void ReserveStream::Start(const CallEnvironment* environment, rpc::Call* call) {
   stream->Advance();
 }
 
-void ReserveStream::ExpectSettlement(const Holder& holder, const LeaseRef& lease) {
-  const auto found = StreamsOfThisLoop().find(holder.n);
-  if (found == StreamsOfThisLoop().end()) return;
-  ReserveStream* const stream = found->second;
-  stream->slots_.ExpectSettlement(lease);
-  // The settlements of one read then share a reserve, which follows them.
-  if (!stream->reserving_.has_value()) stream->tasks_.Post([] {});
+void ReserveStream::ExpectSettlements(const Executor* loop, const Holder& holder,
+                                      std::string_view queue, const LeaseRefs& leases) {
+  ReserveStream* const stream = FindBasicStream(loop, holder);
+  if (stream == nullptr || std::ranges::find(stream->queues_, queue) == stream->queues_.end()) {
+    return;
+  }
+  for (const LeaseRef& lease : leases) stream->slots_.ExpectSettlement(lease);
+  stream->Advance();
+}
+
+bool ReserveStream::IsReadyFor(const Executor* loop, const Holder& holder, size_t settlements) {
+  const ReserveStream* const stream = FindBasicStream(loop, holder);
+  return stream != nullptr && stream->MayReserve() &&
+         2 * settlements >= stream->slots_.taken() + stream->slots_.free();
 }
 
 void ReserveStream::OnRead(const rpc::Received* received) {
@@ -132,7 +145,7 @@ grpc::Status ReserveStream::Open(const rpc::Received& received) {
       [this](const EndedLease& notice) { tasks_.Post([this, notice] { Hear(notice); }); },
       EndsHeard::kSlots, DigestOfStreamSecret(secret));
   if (environment_->Has(kLevelOfTakeovers)) name_ = BasicCallText(std::move(secret), holder_);
-  StreamsOfThisLoop()[holder_.n] = this;
+  LoopLocal<BasicStreams>(tasks_.loop())[holder_.n] = this;
   keeper_.Open(holder_, subscription, callers_engine_, ClientOf(call_));
   if (!is_stopping_) queues_ = std::move(subscription.queues);
   if (environment_->workers != nullptr) {
@@ -164,17 +177,19 @@ void ReserveStream::Run(MonotonicTime now) {
   keeper_.Advance(now);
   if (!keeper_.trouble().ok()) {
     // A worker with a later call may never have read this one. It can name the jobs that it has.
-    return End(keeper_.has_successor() ? Phase::kAbandoning : Phase::kExtending,
+    return End(keeper_.has_successor() ? Phase::kAbandoning : Phase::kWatching,
                BasicStatusOf(keeper_.trouble()));
   }
   if (phase_ == Phase::kTakingOver) {
     if (tasks_.awaits()) return;
     const absl::Status status = keeper_.TakeoverStatus();
-    if (!status.ok()) return End(Phase::kExtending, BasicStatusOf(status));
+    if (!status.ok()) return End(Phase::kWatching, BasicStatusOf(status));
     phase_ = Phase::kRunning;
   }
   Write(now);
   if (has_ended()) return;
+  // A worker that runs several jobs keeps reading, so the list of workers should show its silence.
+  if (slots_.taken() > 1 && SilentMicros() >= kBasicSilenceMicros) Ping(now);
   if (now >= reserve_at_) Reserve();
   if (is_stopping_ && slots_.taken() == 0 && writing_ == Writing::kIdle) {
     End(Phase::kExtending, grpc::Status::OK);
@@ -194,22 +209,32 @@ void ReserveStream::Write(MonotonicTime now) {
   }
   if (jobs == 0 && now < write_at_) return;
   absl::StatusOr<std::string> response = outbox_.TakeResponse(jobs, name_);
-  if (!response.ok()) return End(Phase::kExtending, BasicStatusOf(response.status()));
+  if (!response.ok()) return End(Phase::kWatching, BasicStatusOf(response.status()));
   writing_ = Writing::kBusy;
   write_at_ = now + kBasicHeartbeat;
+  if (jobs > 0 && sent_micros_ < connection_->heard_micros) {
+    sent_micros_ = tasks_.loop()->MonotonicMicros();
+  }
   call_->StartWrite(*std::move(response));
 }
 
 // A finished write is no sign of life, because the kernel of a frozen worker accepts it.
 bool ReserveStream::CheckAwake(MonotonicTime now) {
-  if (pinged_at_ != kNever) return false;
-  if (connection_->probe == nullptr ||
-      tasks_.loop()->MonotonicMicros() - connection_->heard_micros < kBasicSilenceMicros) {
-    return true;
-  }
+  const bool is_unanswered =
+      sent_micros_ >= connection_->heard_micros &&
+      tasks_.loop()->MonotonicMicros() - sent_micros_ >= kBasicUnansweredMicros;
+  if (is_unanswered || SilentMicros() >= kBasicSilenceMicros) Ping(now);
+  return pinged_at_ == kNever;
+}
+
+void ReserveStream::Ping(MonotonicTime now) {
+  if (pinged_at_ != kNever || connection_->probe == nullptr) return;
   pinged_at_ = now;
   connection_->probe(tasks_.TaskOf([this] { pinged_at_ = kNever; }));
-  return false;
+}
+
+int64_t ReserveStream::SilentMicros() const {
+  return tasks_.loop()->MonotonicMicros() - connection_->heard_micros;
 }
 
 void ReserveStream::OnWriteDone(bool ok) {
@@ -219,12 +244,14 @@ void ReserveStream::OnWriteDone(bool ok) {
   Advance();
 }
 
+bool ReserveStream::MayReserve() const {
+  return !reserving_.has_value() && writing_ == Writing::kIdle && pinged_at_ == kNever &&
+         outbox_.empty();
+}
+
 void ReserveStream::Reserve() {
   reserve_at_ = MonotonicTime();
-  if (reserving_.has_value() || writing_ != Writing::kIdle || pinged_at_ != kNever ||
-      !outbox_.empty() || slots_.soon_free() == 0) {
-    return;
-  }
+  if (!MayReserve() || slots_.soon_free() == 0) return;
   if (lacking_bytes_ > 0 && !call_->HoldOutput(lacking_bytes_)) {
     reserve_at_ = MonotonicTime::Now() + kBasicRoomPause;
     return;
@@ -251,12 +278,12 @@ void ReserveStream::Reserved(ExecuteResult&& result) {
     lacking_bytes_ = outbox_.bytes();
     outbox_.GiveBackWaiting();
   } else if (!status.ok() && !absl::IsResourceExhausted(status) && status != LeasesEndedError()) {
-    End(Phase::kExtending, BasicStatusOf(status));
+    End(Phase::kWatching, BasicStatusOf(status));
   } else if (status.ok() && result.outcome.code == OutcomeCode::kHolderGone) {
     End(Phase::kExtending,
         BasicStatusOf(absl::UnavailableError("A later call has taken over from this one.")));
   } else if (status.ok() && !AnswerFor(result.outcome.code).ok()) {
-    End(Phase::kExtending, FailureOf(result.outcome.code).ToGrpc());
+    End(Phase::kWatching, FailureOf(result.outcome.code).ToGrpc());
   } else {
     reserve_at_ = now + std::max(result.retry_after, kBasicReservePause);
   }
@@ -294,6 +321,10 @@ void ReserveStream::WindDown(MonotonicTime now) {
       Abandon();
     } else if (end != rpc::ConnectionEnd::kOpen || slots_.taken() == slots_.ended()) {
       phase_ = Phase::kExtending;
+    } else if (now >= write_at_ && connection_->probe != nullptr) {
+      // A TCP proxy would close an idle connection, which would look like the worker's death.
+      write_at_ = now + kBasicHeartbeat;
+      connection_->probe(nullptr);
     }
   }
   if (phase_ == Phase::kExtending) slots_.StopLooking();
@@ -315,9 +346,12 @@ void ReserveStream::Abandon() {
   // are.
   if (tasks_.WasJustFrozen(now)) return keeper_.Stop();
   if (keeper_.has_successor()) return keeper_.Abandon(MonotonicTime());
-  const int64_t silent_micros = tasks_.loop()->MonotonicMicros() - connection_->heard_micros;
+  // A cancel may have crossed the last jobs. A broken connection may be their fault.
+  if (connection_->end == rpc::ConnectionEnd::kOpen) {
+    return keeper_.Abandon(now - WorkerSlots::kExitTime);
+  }
   const bool has_vanished = connection_->end == rpc::ConnectionEnd::kTimedOut;
-  keeper_.Abandon(has_vanished ? now - absl::Microseconds(silent_micros) : now);
+  keeper_.Abandon(has_vanished ? now - absl::Microseconds(SilentMicros()) : now);
 }
 
 void ReserveStream::Publish(size_t jobs, MonotonicTime now) {
@@ -351,7 +385,7 @@ MonotonicTime ReserveStream::NextWake() const {
 void ReserveStream::Close() {
   Publish(0, MonotonicTime::Now());
   if (!holder_.none()) {
-    StreamsOfThisLoop().erase(holder_.n);
+    LoopLocal<BasicStreams>(tasks_.loop()).erase(holder_.n);
     environment_->engine->CloseHolder(holder_, LeasesAtClose::kExpire);
   }
   environment_->calls->Leave(this);
@@ -363,7 +397,7 @@ void ReserveStream::OnCancel() {
   const bool stays = by_node && !auth::WasRevoked(*call_);
   // If the node is slow, the client's timer comes first.
   if (!by_node && MonotonicTime::Now() >= end_at_) End(Phase::kWatching, BasicDeadlineStatus());
-  End(stays ? Phase::kExtending : Phase::kAbandoning, grpc::Status::CANCELLED);
+  End(stays ? Phase::kWatching : Phase::kAbandoning, grpc::Status::CANCELLED);
   Advance();
 }
 

@@ -1,8 +1,8 @@
 // One Reserve call of the basic API. It sends a job for each free slot, and its LeaseKeeper looks
 // after their leases (docs/adr/0049-the-basic-api.md).
 //
-//   kOpening ──▶ kTakingOver ──▶ kRunning ──the node ends the call──▶ kExtending ◀─┐
-//                                   ├───────its deadline is near────▶ kWatching ───┤
+//   kOpening ──▶ kTakingOver ──▶ kRunning ──the node stops──────────▶ kExtending ◀─┐
+//                                   ├───────the node ends the call──▶ kWatching ───┤
 //                                   └───────the worker leaves───────▶ kAbandoning ◀┘
 //
 // The first cause counts. The object outlasts its call until the keeper has nothing more to do, so
@@ -21,6 +21,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/monotonic_time.h"
@@ -40,9 +41,13 @@ class ReserveStream final : private rpc::Observer, private LastingCall, private 
  public:
   // `environment` outlives the call.
   static void Start(const CallEnvironment* environment, rpc::Call* call);
-  // This lease is about to be settled. If the holder's call is on this thread's loop, it reserves
-  // the next job now, so that both commands can share an entry of the log.
-  static void ExpectSettlement(const Holder& holder, const LeaseRef& lease);
+  // These leases are about to be settled. If the holder's call is on the current loop, it reserves
+  // the next jobs now, so that the commands can share an entry of the log. `queue`: the one for
+  // which the caller has permission.
+  static void ExpectSettlements(const Executor* loop, const Holder& holder, std::string_view queue,
+                                const LeaseRefs& leases);
+  // True if the call would do that at once, and this many are at least half of its slots.
+  static bool IsReadyFor(const Executor* loop, const Holder& holder, size_t settlements);
 
  private:
   enum class Phase : uint8_t {
@@ -67,6 +72,9 @@ class ReserveStream final : private rpc::Observer, private LastingCall, private 
   void Write(MonotonicTime now);
   // False if the worker has been silent, and has not responded to a ping yet.
   bool CheckAwake(MonotonicTime now);
+  void Ping(MonotonicTime now);
+  int64_t SilentMicros() const;
+  bool MayReserve() const;
   void Reserve();
   void Reserved(ExecuteResult&& result);
   void Hear(const EndedLease& notice);
@@ -119,7 +127,9 @@ class ReserveStream final : private rpc::Observer, private LastingCall, private 
   MonotonicTime end_at_ = kNever;      // before the deadline
   MonotonicTime finish_at_ = kNever;   // the worker gets its status, at the latest
   MonotonicTime give_up_at_ = kNever;  // no command is repeated after this
-  int64_t ended_micros_ = 0;           // by the loop's clock
+  // By the loop's clock.
+  int64_t sent_micros_ = -1;  // of the first job after the worker was heard
+  int64_t ended_micros_ = 0;
 };
 
 }  // namespace holdfast

@@ -6,7 +6,7 @@
 #include "base/warnings/warning_table.h"
 #include "server/auth/caller.h"
 #include "server/engine/warning_log.h"
-#include "server/services/basic/reserve_stream.h"
+#include "server/services/basic/settle_batches.h"
 #include "server/services/calls/unary.h"
 
 namespace holdfast {
@@ -86,8 +86,11 @@ void SettleCall::Start(const CallEnvironment& environment, rpc::Call* call,
   if (self->settlement_.is_last) {
     return self->Execute(NotifyHolderCommand{.leases = {lease.ref}}, &SettleCall::Settle);
   }
-  ReserveStream::ExpectSettlement(lease.holder, lease.ref);
-  self->Settle();
+  SettleInBatch(self->engine_, call, &self->settlement_,
+                [self](const std::optional<Failure>& failure, OutcomeCode code) {
+                  self->failure_ = failure;
+                  failure.has_value() ? self->Finish() : self->Settled(code);
+                });
 }
 
 void SettleCall::Execute(const CommandBody& body, Step next) {
