@@ -67,6 +67,8 @@ bool HolderRegistry::HasOpenHolders() {
 bool HolderRegistry::IsRepeat(const EndedLease& lease) {
   // These are harmless twice, and come in addition to the lease's end.
   if (lease.why >= EndedLease::Why::kCancelling) return false;
+  // A resumed lease can expire again.
+  if (lease.why == EndedLease::Why::kExpired && lease.holder.has_slots()) return false;
   const Ends::value_type end(lease.job, lease.token, lease.holder.n, lease.why);
   if (older_ends_.contains(end) || !recent_ends_.insert(end).second) return true;
   if (recent_ends_.size() == kEndsRemembered) older_ends_ = std::exchange(recent_ends_, {});

@@ -61,6 +61,17 @@ TEST_F(Holders, DigestOfABasicCallGivesAPlainHolderWithSlots) {
   EXPECT_FALSE(call.is_reportable() || call.is_abandoned());
 }
 
+TEST_F(Holders, ResumedLeaseOfABasicCallCanExpireAgain) {
+  registry_.ExpectRepeats();
+  int heard = 0;
+  const Holder call = registry_.Open(
+      LeasesAtClose::kExpire, [&heard](const EndedLease&) { ++heard; }, EndsHeard::kSlots);
+  const EndedLease lease = {JobId(7), LeaseToken(1), call, EndedLease::Why::kExpired};
+  registry_.Notify(lease);
+  registry_.Notify(lease);
+  EXPECT_EQ(heard, 2);
+}
+
 TEST_F(Holders, RepeatNeedsTheSameHolderAndReason) {
   registry_.ExpectRepeats();
   EndedLease lease = LeaseOf(Open(), 7);

@@ -205,8 +205,8 @@ void Http2Session::OnHeard() {
 }
 
 void Http2Session::Probe(std::function<void()> heard) {
-  if (probes_.empty()) Ping();
-  probes_.push_back(std::move(heard));
+  if (probes_.empty() || heard == nullptr) Ping();
+  if (heard != nullptr) probes_.push_back(std::move(heard));
 }
 
 bool Http2Session::Receive(std::string_view bytes) {

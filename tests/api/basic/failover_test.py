@@ -7,6 +7,7 @@ from typing import Any
 import grpc
 
 from tests.api.basic.basic_node import BasicNode, Worker, pause, start_cluster
+from tests.api.basic.raw_call import RawCall
 from tests.harness import overlap
 from tests.harness.wait import wait_until
 
@@ -54,6 +55,24 @@ class Outages(unittest.TestCase):
                       wait_until(lambda: nodes[0].problem("worker_no_contact")))
         nodes[0].paste(nodes[0].text(f"why {job_id}"))
         self.assertEqual(nodes[0].state(job_id), "ready")
+
+    def test_a_worker_that_dies_in_an_outage_does_not_keep_its_job(self) -> None:
+        first, *others = start_cluster(self, shards=1)
+        first.text("queue set q --default-lease 10s")
+        job_id = first.add()
+        worker = RawCall(first)
+        worker.take()
+        for node in others:
+            node.signal(signal.SIGSTOP)
+        while worker.read() is not None:
+            pass
+        pause(3)
+        worker.socket.close()
+        pause(6)
+        for node in others:
+            node.signal(signal.SIGCONT)
+        pause(10)
+        self.assertEqual(wait_until(first.worker, ignore=grpc.RpcError).take().id, job_id)
 
     def test_an_open_call_keeps_a_job_whose_lease_ends_in_an_outage(self) -> None:
         first, *others = start_cluster(self, shards=1)

@@ -66,6 +66,41 @@ class Patience(unittest.TestCase):
         worker.socket.close()
         self.assertEqual(node.worker().take().id, unseen)
 
+    def test_a_single_attempt_is_not_spent_by_a_cancel_that_crosses_the_job(self) -> None:
+        node = self.node
+        node.text("queue set q --max-attempts 1")
+        unseen = node.add()
+        worker = node.worker()
+        worker.take()
+        worker.leave()
+        self.assertEqual(node.worker().take().id, unseen)
+
+    def test_a_worker_that_freezes_under_traffic_gets_no_job_a_second_later(self) -> None:
+        node = self.node
+        frozen = RawCall(node, slots=20, worker="frozen")
+        frozen.read()
+        pause(0.5)
+        node.await_state(node.add(), "reserved")
+        pause(1.5)
+        later = node.add()
+        self.assertEqual(node.worker().take().id, later)
+
+    def test_a_frozen_worker_without_a_free_slot_is_listed_as_silent(self) -> None:
+        node = self.node
+        frozen = RawCall(node, slots=2)
+        for _ in range(2):
+            node.add()
+            frozen.take()
+        wait_until(lambda: "silent_time" in node.ask("workers")[0], pause_s=1)
+
+    def test_a_watched_connection_is_not_idle(self) -> None:
+        self.node.add()
+        worker = RawCall(self.node, "6S")
+        worker.take()
+        self.assertIsNone(worker.read())
+        while worker.pings == 0:
+            worker.receive()
+
     def test_a_deadline_hides_no_death_and_costs_a_live_worker_nothing(self) -> None:
         node = self.node
         node.add(), node.add(queue="live")
@@ -150,4 +185,4 @@ class Patience(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    overlap.main(at_once=9)
+    overlap.main(at_once=13)

@@ -31,7 +31,7 @@ class RawCall:
         while len(self._bytes) < (end := 5 + int.from_bytes(self._bytes[1:5], "big")):
             if self._has_ended:
                 return None
-            self._receive()
+            self.receive()
         response, self._bytes = self._bytes[5:end], self._bytes[end:]
         return message_type("ReserveResponse").FromString(response)
 
@@ -42,7 +42,7 @@ class RawCall:
         (job,) = jobs
         return job
 
-    def _receive(self) -> None:
+    def receive(self) -> None:
         data = self.socket.recv(1 << 16)
         if not data:
             raise ConnectionError("the node has closed the connection")
