@@ -30,7 +30,7 @@ queue = JobQueueStub(channel)
 def enqueue(request):
     while True:  # gRPC gives up after five attempts.
         try:
-            return queue.Enqueue(request, timeout=15, metadata=metadata)
+            return queue.Enqueue(request, timeout=15, metadata=metadata, wait_for_ready=True)
         except grpc.RpcError as error:
             # A proxy can send these codes too, but only Holdfast adds details.
             trailers = dict(error.trailing_metadata() or ())
