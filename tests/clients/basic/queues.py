@@ -7,6 +7,7 @@ import itertools
 import os
 import re
 import signal
+import uuid
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -22,6 +23,10 @@ _RUNTIMES = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
              "PHP_INI_SCAN_DIR": ":vendor"}
 # The JVM's code after SIGTERM.
 _OTHER_CLEAN_ENDS = {"java": 128 + signal.SIGTERM}
+# An idle channel notices a node's restart only at its next call.
+_STUB_CONFIG = """{"loadBalancingConfig": [{"round_robin": {}}], "methodConfig": [{"name": [{}],
+    "retryPolicy": {"maxAttempts": 5, "initialBackoff": "0.2s", "maxBackoff": "1s",
+                    "backoffMultiplier": 2, "retryableStatusCodes": ["UNAVAILABLE"]}}]}"""
 
 
 class Program(Process):
@@ -71,7 +76,7 @@ class Queue(contextlib.ExitStack):
     @functools.cached_property
     def stub(self) -> Any:
         """The full API at any node. Requires a cluster without TLS and tokens."""
-        options = [("grpc.lb_policy_name", "round_robin"), ("grpc.max_reconnect_backoff_ms", 500)]
+        options = [("grpc.service_config", _STUB_CONFIG), ("grpc.max_reconnect_backoff_ms", 500)]
         channel = grpc.insecure_channel("ipv4:" + self.environment["QUEUE_NODES"], options)
         return v1.HoldfastStub(self.enter_context(channel))
 
@@ -92,7 +97,8 @@ class Queue(contextlib.ExitStack):
 
     def enqueue(self, *bodies: object, **fields: Any) -> list[str]:
         """Like add(), but in one call of the full API, which is much quicker."""
-        jobs = [{"body": str(body).encode(), **fields} for body in bodies]
+        jobs = [{"body": str(body).encode(), "dedup_key": str(uuid.uuid4()), **fields}
+                for body in bodies]
         response = self.stub.Enqueue(v1.EnqueueRequest(queue=self.name, jobs=jobs),
                                      timeout=PATIENCE_S, wait_for_ready=True)
         added = [str(result.job_id) for result in response.results]
