@@ -1,11 +1,15 @@
-// basic_client ADDRESS basic|full JOBS SLOTS: deletes that many ready jobs of the queue `bench`
-// with generated code, on one connection, and with a thread for each slot.
+// basic_client ADDRESSES LOAD JOBS SLOTS: a load on the queue `bench` from generated code, with a
+// thread for each slot. With several addresses, the calls take turns, as with the guide's service
+// config.
 //
-//   basic  one Reserve call of the basic API, and a Delete for each job
-//   full   a Reserve and a Delete of the full API for each job
+//   enqueue  an Enqueue for each job
+//   many     an EnqueueMany for each 100 jobs, one at a time
+//   work     one Reserve call, and a Delete for each job
+//   full     a Reserve and a Delete of the full API for each job
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -24,11 +28,21 @@
 namespace holdfast {
 namespace {
 
+constexpr size_t kBasicBodyBytes = 100;
+constexpr int64_t kBasicBatchJobs = 100;
+
 struct Load {
   std::shared_ptr<grpc::Channel> channel;
   int64_t jobs = 0;
   uint32_t slots = 0;
 };
+
+std::shared_ptr<grpc::Channel> ChannelInTurns(const std::string& addresses) {
+  grpc::ChannelArguments arguments;
+  arguments.SetLoadBalancingPolicyName("round_robin");
+  return grpc::CreateCustomChannel("ipv4:" + addresses, grpc::InsecureChannelCredentials(),
+                                   arguments);
+}
 
 void RunInSlots(const Load& load, const std::function<void()>& one_job) {
   std::atomic<int64_t> left = load.jobs;
@@ -39,6 +53,32 @@ void RunInSlots(const Load& load, const std::function<void()>& one_job) {
     });
   }
   for (std::thread& thread : threads) thread.join();
+}
+
+void RunEnqueue(const Load& load) {
+  const auto stub = basic::v1::JobQueue::NewStub(load.channel);
+  basic::v1::EnqueueRequest request;
+  request.set_queue("bench");
+  request.set_body(std::string(kBasicBodyBytes, 'x'));
+  RunInSlots(load, [&] {
+    basic::v1::EnqueueResponse response;
+    grpc::ClientContext context;
+    CHECK(stub->Enqueue(&context, request, &response).ok());
+  });
+}
+
+void RunMany(const Load& load) {
+  const auto stub = basic::v1::JobQueue::NewStub(load.channel);
+  for (int64_t left = load.jobs; left > 0; left -= kBasicBatchJobs) {
+    basic::v1::EnqueueManyRequest request;
+    request.set_queue("bench");
+    while (request.jobs_size() < std::min(left, kBasicBatchJobs)) {
+      request.add_jobs()->set_body(std::string(kBasicBodyBytes, 'x'));
+    }
+    basic::v1::EnqueueManyResponse response;
+    grpc::ClientContext context;
+    CHECK(stub->EnqueueMany(&context, request, &response).ok());
+  }
 }
 
 void RunFull(const Load& load) {
@@ -57,7 +97,7 @@ void RunFull(const Load& load) {
   });
 }
 
-void RunBasic(const Load& load) {
+void RunWork(const Load& load) {
   const auto stub = basic::v1::JobQueue::NewStub(load.channel);
   basic::v1::ReserveRequest reserve;
   reserve.add_queues("bench");
@@ -90,8 +130,18 @@ void RunBasic(const Load& load) {
 
 int main(int argc, char** argv) {
   CHECK_EQ(argc, 5);
-  const holdfast::Load load = {grpc::CreateChannel(argv[1], grpc::InsecureChannelCredentials()),
-                               std::stoll(argv[3]), static_cast<uint32_t>(std::stoul(argv[4]))};
-  std::string(argv[2]) == "basic" ? holdfast::RunBasic(load) : holdfast::RunFull(load);
+  const holdfast::Load load = {holdfast::ChannelInTurns(argv[1]), std::stoll(argv[3]),
+                               static_cast<uint32_t>(std::stoul(argv[4]))};
+  const std::string name = argv[2];
+  if (name == "enqueue") {
+    holdfast::RunEnqueue(load);
+  } else if (name == "many") {
+    holdfast::RunMany(load);
+  } else if (name == "work") {
+    holdfast::RunWork(load);
+  } else {
+    CHECK(name == "full");
+    holdfast::RunFull(load);
+  }
   return 0;
 }
