@@ -15,6 +15,7 @@ import tempfile
 
 from tests.bench.cluster_nodes import Cluster
 from tests.bench.measured import Failed, Node, Process
+from tests.bench.training_basic import train_basic
 from tests.bench.training_sqs import train_sqs
 from tests.harness.ports import accepts, reserve_port
 
@@ -42,6 +43,7 @@ def _grpc(binary: pathlib.Path, folder: pathlib.Path, nodes: int) -> None:
     with Cluster(binary, folder, nodes) as cluster:
         for load in LOADS:
             cluster.bench(1, *load.split(), "--seconds", 0)
+        train_basic(list(cluster.addresses.values()))
         for node in cluster.nodes.values():
             node.stop()
 
