@@ -104,6 +104,10 @@ class Holdfast(Cluster):
         return all(int(leader) == shard % 3 + 1 for shard, leader in enumerate(view["leaders"]))
 
 
+class HoldfastBasic(Holdfast):
+    client, plays = "basic", ("paced", "sustained", "backlog")
+
+
 class Nats(Cluster):
     server = client = "nats"
     sync = "sync_interval: always"
@@ -223,5 +227,6 @@ class Kafka(Cluster):
 
 
 SYSTEMS: dict[str, type[Cluster]] = {
-    "holdfast": Holdfast, "nats": Nats, "nats-batched": NatsBatched, "rabbitmq": RabbitMq,
-    "nats-unsynced": NatsUnsynced, "kafka-unsynced": Kafka}
+    "holdfast": Holdfast, "holdfast-basic": HoldfastBasic, "nats": Nats,
+    "nats-batched": NatsBatched, "rabbitmq": RabbitMq, "nats-unsynced": NatsUnsynced,
+    "kafka-unsynced": Kafka}

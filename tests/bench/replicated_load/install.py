@@ -10,13 +10,18 @@ from tests.bench.libraries_load.cache import once, run_in
 FOLDER = pathlib.Path(tempfile.gettempdir(), f"holdfast-replicated-{os.geteuid()}")
 _HERE = pathlib.Path(__file__).resolve().parent
 _GO = _HERE.parents[2] / "tools/go"
+_BASIC = _HERE.parents[2] / "proto/holdfast/basic/v1"
 # The clients are in go/go.mod, and Kafka is in pom.xml.
 _NATS = "github.com/nats-io/nats-server/v2@v2.15.3"
 _RABBITMQ = "rabbitmq-server=4.2.5"
 
 
 def load(cache: pathlib.Path) -> None:
-    """Builds with the checkout's Go library."""
+    """Builds with the checkout's Go library, and with the messages of its basic API."""
+    plugin = cache / "protoc-gen-go"
+    run_in(_HERE / "go", _GO, "build", "-o", plugin, "google.golang.org/protobuf/cmd/protoc-gen-go")
+    run_in(_HERE / "go", "protoc", f"--plugin={plugin}", f"--proto_path={_BASIC}", "basic.proto",
+           "--go_out=module=replicated_load,Mbasic.proto=replicated_load/basicv1:.")
     run_in(_HERE / "go", _GO, "build", "-o", cache / "load")
 
 

@@ -10,9 +10,9 @@ Figures = dict[str, float]
 Results = dict[str, dict[str, list[Figures]]]
 
 FAULTS = ("kill", "freeze")
-_TITLES = {"holdfast": "Holdfast", "nats": "NATS", "nats-batched": "NATS, batches",
-           "rabbitmq": "RabbitMQ", "nats-unsynced": "NATS, unsynced",
-           "kafka-unsynced": "Kafka, unsynced"}
+_TITLES = {"holdfast": "Holdfast", "holdfast-basic": "Holdfast, basic API", "nats": "NATS",
+           "nats-batched": "NATS, batches", "rabbitmq": "RabbitMQ",
+           "nats-unsynced": "NATS, unsynced", "kafka-unsynced": "Kafka, unsynced"}
 _COSTS = ("server µs/job", "% of it JIT", "client µs/job", "written/body", "peak MiB")
 _FULL_SPEED = ("jobs/s", "slowest second", "median second", "slowest / median", "repeats",
                "cores busy", *_COSTS)

@@ -36,7 +36,7 @@ type failureCounter interface {
 type figures map[string]float64
 
 var (
-	systemName = flag.String("system", "", "holdfast, nats, nats-batched, rabbitmq or kafka")
+	systemName = flag.String("system", "", "holdfast, basic, nats, nats-batched, rabbitmq or kafka")
 	scenario   = flag.String("scenario", "", "what to measure")
 	queueName  = flag.String("queue", "", "a name that the cluster does not have yet")
 	nodeList   = flag.String("nodes", "", "HOST:PORT,...")
@@ -56,7 +56,7 @@ func main() {
 	flag.Parse()
 	nodes, wary = strings.Split(*nodeList, ","), *scenario == "kill" || *scenario == "freeze"
 	system = map[string]func() System{
-		"holdfast": newHoldfast, "nats": newNATS, "nats-batched": newNATSBatches,
+		"holdfast": newHoldfast, "basic": newBasic, "nats": newNATS, "nats-batched": newNATSBatches,
 		"rabbitmq": newRabbitMQ, "kafka": newKafka,
 	}[*systemName]()
 	map[string]func(queue string){
