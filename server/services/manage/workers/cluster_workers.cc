@@ -21,7 +21,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
 #include "server/api/message_job.h"
@@ -161,8 +160,10 @@ std::optional<LostContact> LostContactOf(
   }
   if (!worker.has_silent_time()) return std::nullopt;
   lost.why = Why::kSilent;
-  lost.silent_for = LogDuration::Seconds(
-      std::max<int64_t>(absl::ToUnixSeconds(absl::Now()) - worker.silent_time().seconds(), 1));
+  // Another node can only tell the time of day.
+  const int64_t now_seconds = absl::ToUnixSeconds(WallTimeOf(MonotonicTime::Now()));
+  lost.silent_for =
+      LogDuration::Seconds(std::max<int64_t>(now_seconds - worker.silent_time().seconds(), 1));
   return lost;
 }
 
