@@ -383,7 +383,7 @@ enum class Mutant : uint16_t {
   kReportCountsAttempt,      // a job that never arrived keeps its attempt
   kReportDropsAbandoned,     // a lease that its worker names is returned if it was abandoned
   // Adopted leases.
-  kAdoptionRestartsRunTime,   // an adopted job gets its whole max_run_time again
+  kAdoptionRestartsRunTime,   // an adopted job gets its whole run time again
   kAdoptionKeepsAbandonment,  // an adopted lease still counts as abandoned
   kAdoptionRevivesOldToken,   // a lease is adopted although its job has been handed out again
   kAbandonIgnoresHolder,      // a call that ends abandons a lease that another call has adopted

@@ -45,7 +45,8 @@ struct Connection {
   // tell leaves these as they are.
   int64_t heard_micros = 0;  // when the client last sent anything
   // Sends a PING, unless one is unanswered. `heard` runs once, in a task of its own, after the
-  // client has next sent anything. It never runs if the connection closes first.
+  // client has next sent anything. It never runs if the connection closes first. With nullptr, it
+  // only sends a PING, even if one is unanswered.
   std::function<void(std::function<void()> heard)> probe = nullptr;
   ConnectionEnd end = ConnectionEnd::kOpen;  // set before its calls get OnCancel
   int64_t end_micros = 0;
