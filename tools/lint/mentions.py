@@ -32,6 +32,8 @@ _FOREIGN = {
     "Next.js", "Node.js", "wildcards", "TransactionTestCase",
     "LoadCredential", "CREDENTIALS_DIRECTORY", "tpm2-device", "StorageClass",
     "RestClient", "RestTemplate", "WebClient",
+    # Constructors of generated code.
+    "EnqueueManyRequest(", "WaitRequest(",
     # Traefik and Envoy.
     "HostSNI(", "PathPrefix", "PathPrefix(", "DownstreamTlsContext", "HttpConnectionManager",
     "HttpProtocolOptions", "TcpProxy", "UpstreamTlsContext",
