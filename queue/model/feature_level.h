@@ -32,6 +32,10 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
 inline constexpr FeatureLevel kNewestLevel(10);
+// The previous release's level. A shard below it replays its log, but serves no client until the
+// cluster has raised it (server/cluster/old_data_raise.h). So only the machine, the codec and
+// the code that opens, restores or raises data may ask for a level up to this one.
+inline constexpr FeatureLevel kOldestServedLevel(9);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
