@@ -405,6 +405,8 @@ enum class Mutant : uint16_t {
   kLapsedLeaseRefused,        // a late delete fails although nobody else has had the job
   kLetterLeavesBeforeReceive,  // an SQS message becomes a dead letter when its last lease ends
   kFailedLeaseLapses,          // a late delete finishes a job that its worker has failed
+  // --- old data
+  kServesOldLevel,  // a shard below kOldestServedLevel serves clients and does its work
   kCount,
 };
 
