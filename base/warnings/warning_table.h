@@ -261,11 +261,6 @@ inline constexpr WarningKind kWarnReplayMayDiffer = {
     " errors. A handler that depends on them can take another path, and do its work "
     "twice. Race with first instead of select or anyOf. Catch such an error inside "
     "its step, and return a value that describes it."};
-inline constexpr WarningKind kWarnWorkflowNeedsUpgrade = {
-    "workflow_needs_upgrade", "0.4.0", false, false, false,
-    "Below feature level 8, a workflow can repeat a failure that it has handled, and "
-    "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
-    "cluster upgrade`."};
 inline constexpr WarningKind kWarnRetryKeepsFailure = {
     "retry_keeps_failure", "0.4.0", false, false, false,
     "The handler has acted on a step's error, so the next attempt gets the same error"
@@ -357,11 +352,6 @@ inline constexpr WarningKind kWarnPendingUndecided = {
     "pending_undecided", "0.4.0", false, false, false,
     "A pending job was neither released nor cancelled, so it will run, also after a "
     "rollback. Cancel the job when its transaction rolls back."};
-inline constexpr WarningKind kWarnPendingUnsupported = {
-    "pending_unsupported", "0.4.0", false, true, false,
-    "The cluster is below feature level 8, so a job that is enqueued in a transaction"
-    " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
-    "upgrade`, or use the outbox."};
 inline constexpr WarningKind kWarnResultPolledInTransaction = {
     "result_polled_in_transaction", "0.4.0", false, true, false,
     "A transaction is polling the result of its own task, so the task will run before"
@@ -436,7 +426,6 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnStepErrorNotRebuilt,
     &kWarnBranchOutOfStep,
     &kWarnReplayMayDiffer,
-    &kWarnWorkflowNeedsUpgrade,
     &kWarnRetryKeepsFailure,
     &kWarnBranchOutsideStep,
     &kWarnCallStartsLate,
@@ -457,7 +446,6 @@ inline constexpr const WarningKind* kWarningTable[] = {
     &kWarnMissingProperty,
     &kWarnEnqueueOutsideTransaction,
     &kWarnPendingUndecided,
-    &kWarnPendingUnsupported,
     &kWarnResultPolledInTransaction,
     &kWarnStepRolledBack,
     &kWarnStepTransactionUnclear,
