@@ -504,7 +504,7 @@ groups:
         annotations:
           summary: "No connected worker can replay some workflows of {{ $labels.job }}."
           description: >-
-            They need a library of version 0.4.0 or later. `holdfast problems` names the queue.
+            Upgrade the workers' library. `holdfast problems` names the queue.
 
       - alert: HoldfastWorkflowStranded
         expr: max by (job, namespace) (holdfast_problems{kind="workflow_stranded"}) > 0
