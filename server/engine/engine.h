@@ -118,8 +118,8 @@ inline ReserveCommand ReserveCommandOf(const ReserveRequest& request, FeatureLev
                             .lease = request.lease,
                             .revision = request.revision,
                             .notes_start = request.notes_start};
-  if (request.queues.size() > 1 && level >= kLevelOfQueueTurns) reserve.turn = request.turn;
-  reserve.knows_waits = request.knows_waits && level >= kLevelOfWaits;
+  if (request.queues.size() > 1) reserve.turn = request.turn;
+  reserve.knows_waits = request.knows_waits;
   reserve.defers_letters = request.defers_letters && level >= kLevelOfLapsedLeases;
   reserve.queues.assign(request.queues.begin(), request.queues.end());
   return reserve;
@@ -506,7 +506,7 @@ enum class LeasesAtClose : uint8_t {
 enum class EndsHeard : uint8_t {
   kUnsettled = 0,  // expired, deleted by id, purged
   kAll = 1,        // also settled, by whomever and at whichever node
-  kSlots = 2,      // the same, for Holder::has_slots. REQUIRES: kLevelOfSlots
+  kSlots = 2,      // the same, for Holder::has_slots
 };
 
 // The digest of a stream's secret, for Holder::ReportableNumber or NumberWithSlots. 0: none.

@@ -640,16 +640,9 @@ void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, 
     Submit(shard, EncodeCommand({.request = {}, .body = command}), again);
   };
   if (leases == LeasesAtClose::kRelease) return close(HolderEnd::kOrderly);
-  loop->Post([close, leases, to = shards_[shard].leader_client] {
-    // Every later leader has the level that this node knows. One that has yet to apply it
-    // refuses the command, which is then tried again.
-    const FeatureLevel level = to->level();
-    if (leases == LeasesAtClose::kLose) {
-      close(level >= kLevelOfLosses ? HolderEnd::kLost : HolderEnd::kOrderly);
-    } else if (level >= kLevelOfLeftHolders) {
-      close(HolderEnd::kLeft);
-    }
-  });
+  // Posted even on the loop, so that it follows the commands that other threads have posted.
+  const HolderEnd end = leases == LeasesAtClose::kLose ? HolderEnd::kLost : HolderEnd::kLeft;
+  loop->Post([close, end] { close(end); });
 }
 
 EngineInfo Router::Info() const {

@@ -15,20 +15,6 @@ namespace {
 
 using RemoteReadReply = absl::StatusOr<std::shared_ptr<const std::string>>;
 
-// An older node rejects a query that it does not know as malformed.
-QueryResult FailedRemoteQuery(const Query& query, const absl::Status& why) {
-  if (absl::IsInvalidArgument(why) && std::holds_alternative<StepListQuery>(query)) {
-    return FailedQuery(absl::UnimplementedError(
-        "the node that has the job is too old for workflows; upgrade all nodes"));
-  }
-  if (!absl::IsInvalidArgument(why) || !std::holds_alternative<JobKeyQuery>(query)) {
-    return FailedQuery(why);
-  }
-  return FailedQuery(absl::UnimplementedError(
-      "the node that has the queue is too old to find a job by its dedup key; upgrade all nodes, "
-      "or use the job's id"));
-}
-
 }  // namespace
 
 ShardReader::ShardReader(const Options& options, const Parts& parts)
@@ -50,7 +36,7 @@ void ShardReader::Ask(Query query, QueryDone done) {
   reads_.Ask(std::move(request), freshness,
              [local, query = std::move(query),
               done = std::move(done)](const RemoteReadReply& reply) mutable {
-               if (!reply.ok()) return std::move(done)(FailedRemoteQuery(query, reply.status()));
+               if (!reply.ok()) return std::move(done)(FailedQuery(reply.status()));
                if (*reply != nullptr) return std::move(done)(DecodeQueryReply(query, *reply));
                local->AskUnlessVacant(std::move(query), std::move(done));
              });
