@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "queue/model/feature_level.h"
+#include "server/cluster/status/finding_list.h"
 
 namespace holdfast {
 namespace {
@@ -125,6 +126,10 @@ ClusterHealth HealthWithoutStandbys(const v1::ClusterView& view) {
     return {.exit_code = kExitNoLeader,
             .text = absl::StrCat(without, " of ", view.shards_size(),
                                  " shards have no leader right now")};
+  }
+  for (const v1::Member& member : view.members()) {
+    const std::string waits = FindingOf(member.status(), "raise_waits");
+    if (!waits.empty()) return {.exit_code = kExitNoLeader, .text = waits};
   }
   if (!sick.empty()) return HealthWithSickDisks(view, sick);
   if (!missing.empty()) {

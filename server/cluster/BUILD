@@ -42,6 +42,8 @@ holdfast_package(
     deps = [
         ":leader_duties",
         "//base",
+        "//base:grpc",
+        "//base:logging",
         "//base:monotonic_time",
         "//base:pure",
         "//proto/holdfast/peer/v1:peer",

@@ -13,9 +13,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/disk_space.h"
 #include "base/logging.h"
+#include "base/monotonic_time.h"
 #include "base/spare_poller.h"
 #include "base/status_macros.h"
 #include "base/version.h"
@@ -81,6 +83,7 @@ namespace holdfast {
 namespace {
 
 constexpr int64_t kLookAtDiskMicros = 500'000;
+constexpr absl::Duration kLoneRaiseWithin = absl::Seconds(5);
 
 // Of the queues of a new cluster that have none of their own: 25 attempts take 13 to 16
 // hours.
@@ -389,7 +392,7 @@ void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedPorts* p
 }
 
 // What the cluster needs of the engine once that runs.
-void ServeCluster(const ServeConfig& config, ServedMember* member) {
+void ServeCluster(const ServeConfig& config, StopReasons* reasons, ServedMember* member) {
   member->admin = std::make_unique<ClusterAdmin>(
       ClusterAdmin::Parts{.engine = member->engine->router(),
                           .cluster = member->cluster.get(),
@@ -413,6 +416,12 @@ void ServeCluster(const ServeConfig& config, ServedMember* member) {
                             .self = member->data.dir->identity().node,
                             .blocking = member->engine->ReaderOf(ShardId(0)),
                             .prepare = std::bind_front(PrepareForLevel, &member->data)});
+  member->raise = std::make_unique<OldDataRaise>(OldDataRaise::Parts{
+      .membership = member->membership.get(),
+      .monitor = member->monitor.get(),
+      .upgrade = member->upgrade.get(),
+      .executor = member->cluster->executor(),
+      .on_older_member = [reasons](const absl::Status& status) { reasons->Fail(status); }});
   const std::string why_not_grow =
       member->data.has_drill_mark
           ? "a new member would push jobs, but " + DrillWarning(member->data)
@@ -475,6 +484,16 @@ void MakeNodeEngine(const ServeConfig& config, StopReasons* reasons, ServedMembe
   for (size_t i = 0; i < member->engine->loop_count(); ++i) ReuseBlocksOn(member->engine->loop(i));
 }
 
+// A lone node needs only a few syncs for that. Its other ports wait, because not all of their
+// clients retry.
+void RaiseOldData(ServedMember* member) {
+  member->raise->Start();
+  const MonotonicTime deadline = MonotonicTime::Now() + kLoneRaiseWithin;
+  while (!member->has_others() && member->raise->IsNeeded() && MonotonicTime::Now() < deadline) {
+    absl::SleepFor(absl::Milliseconds(5));
+  }
+}
+
 // Also starts the work that needs the address of a port.
 absl::Status OpenNodePorts(const ServeConfig& config, StopReasons* reasons, ServedPorts* ports) {
   // Before gRPC's port, so that a client that has waited for that one finds both open.
@@ -486,6 +505,7 @@ absl::Status OpenNodePorts(const ServeConfig& config, StopReasons* reasons, Serv
   ports->member.cluster->Start(address);
   ports->member.admin->Start(address);
   ports->member.monitor->Start();
+  RaiseOldData(&ports->member);
   nlohmann::json addresses = {{"grpc", ports->grpc->address()}};
   if (!config.listen_beanstalk.empty()) {
     RETURN_IF_ERROR(OpenBeanstalkPort(config, beanstalk_fd, address, ports));
@@ -529,8 +549,9 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   RETURN_IF_ERROR(ConnectToOthers(config, reasons, &node->ports, &node->member));
   WatchOthers(config, reasons, &node->ports, &node->member);
   RETURN_IF_ERROR(node->member.engine->Start(node->member.cluster->peers()));
+  node->member.engine->RaiseTo(node->member.membership->Get()->level);  // before the first call
   node->member.disk_watch->Look();  // before the first job or report
-  ServeCluster(config, &node->member);
+  ServeCluster(config, reasons, &node->member);
   node->services.backups = MakeBackupService(config, &node->member);
   RETURN_IF_ERROR(StartServices(config, CallbacksInto(&node->ports), &node->services));
   return OpenNodePorts(config, reasons, &node->ports);
@@ -608,7 +629,7 @@ absl::Status CheckServeFiles(const ServeConfig& config) {
   ServedProcess process;
   RETURN_IF_ERROR(ReadServeFiles(config, &process));
   WarnOfJwtRules(process.auth_settings);
-  return absl::OkStatus();
+  return CheckMayStartBesideMembers(config, *process.tls);
 }
 
 int Serve(const ServeConfig& config) {

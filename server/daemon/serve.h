@@ -12,7 +12,8 @@ namespace holdfast {
 // Runs until SIGTERM or SIGINT (0), or until the node cannot go on (1; the reason is logged).
 int Serve(const ServeConfig& config);
 
-// For `--check`: loads the TLS files as Serve would. Errors name the file.
+// For `--check`: loads the TLS files as Serve would, and makes sure that no member of an older
+// version would stop the start. Errors name the file or the member.
 absl::Status CheckServeFiles(const ServeConfig& config);
 
 }  // namespace holdfast

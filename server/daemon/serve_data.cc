@@ -13,6 +13,7 @@
 #include "server/cluster/data_dir/small_files.h"
 #include "server/cluster/members/known_members.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/old_data_raise.h"
 #include "server/cluster/peers/disk_copy.h"
 #include "server/cluster/peers/dns_resolver.h"
 #include "server/cluster/peers/missing_disk.h"
@@ -194,10 +195,18 @@ absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons
 
 }  // namespace
 
+absl::Status CheckMayStartBesideMembers(const ServeConfig& config, const NodeTls& tls) {
+  // A directory that is empty or unusable is a matter for DataDir::Open.
+  const absl::StatusOr<std::unique_ptr<const DataDir>> dir =
+      DataDir::Inspect(config.data_dir, {.node = NodeId(config.node_id), .shards = config.shards});
+  return dir.ok() ? CheckNoOlderMemberRuns(**dir, tls.dialer()) : absl::OkStatus();
+}
+
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
                          std::unique_ptr<Membership>* membership) {
   RETURN_IF_ERROR(CheckTestClockUse(config));
   RETURN_IF_ERROR(CheckIsNotInsideNode(config.data_dir));
+  RETURN_IF_ERROR(CheckMayStartBesideMembers(config, *data->process.tls));
   data->process.names = std::make_unique<AddressBook>(
       std::make_unique<DnsResolver>(), AddressBook::Options{.dialer = data->process.tls->dialer()});
   ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, data));

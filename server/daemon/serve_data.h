@@ -21,6 +21,9 @@ namespace holdfast {
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedData* data,
                          std::unique_ptr<Membership>* membership);
 
+// See CheckNoOlderMemberRuns. OpenDataDir begins with this check. Changes nothing.
+absl::Status CheckMayStartBesideMembers(const ServeConfig& config, const NodeTls& tls);
+
 // The checks of OpenDataDir that need no lock and no other node. Changes nothing. Any thread.
 absl::Status CheckDataDirReopens(const ServeConfig& config, const NodeTls& tls);
 

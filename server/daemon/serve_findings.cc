@@ -97,6 +97,7 @@ std::function<void(v1::NodeStatus*)> FindingsSource(const ServeConfig& config,
         if (ports.empty()) return;
         FillServiceFindings(*services, ports, status);
         services->member.second_cluster.Report(MonotonicTime::Now(), status);
+        AddFinding(ProblemKind::kRaiseWaits, services->member.raise->Finding(), status);
         FillLayoutFindings(&services->member, status);
         FillFailoverFacts(services->member, command, status);
       };

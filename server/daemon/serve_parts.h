@@ -26,6 +26,7 @@
 #include "server/cluster/feature_upgrade.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/node_report.h"
+#include "server/cluster/old_data_raise.h"
 #include "server/cluster/peers/bootstrap.h"
 #include "server/cluster/peers/inviter.h"
 #include "server/cluster/security_keeper.h"
@@ -146,6 +147,7 @@ struct ServedMember {
   std::unique_ptr<DiskWatch> disk_watch;
   std::unique_ptr<ClientCounts> clients;  // of the other nodes
   std::unique_ptr<FeatureUpgrade> upgrade;
+  std::unique_ptr<OldDataRaise> raise;
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
   std::unique_ptr<Inviter> inviter;

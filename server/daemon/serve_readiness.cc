@@ -43,6 +43,7 @@ bool KnowsEnoughLeaders(const ServedMember& member) {
 
 // During an outage, the node serves what it can. Tokens from files work without shard 0.
 bool MayCatchUp(const ServedMember& member, int64_t waited_micros) {
+  if (member.raise->IsNeeded()) return false;
   if (waited_micros < kWaitForAllShardsMicros || !ServesSomeShards(member)) {
     return KnowsEnoughLeaders(member) && member.process.auth->IsReady();
   }
@@ -80,6 +81,7 @@ std::string WhyNotReady(const ServedMember& member, const GrpcServer& grpc) {
   if (std::string loss = member.cluster->QuorumLoss(); !loss.empty() && !ServesSomeShards(member)) {
     return loss;
   }
+  if (std::string finding = member.raise->Finding(); !finding.empty()) return finding;
   if (grpc.is_unfit()) return "the disk is sick: it hangs or crawls";
   if (member.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
   return info.ready() ? "" : "the node is looking for leaders or catching up";

@@ -84,6 +84,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   const bool has_others = node->member.has_others();
   // First, so that workers are at other nodes before anything here changes for them.
   node->ports.grpc->Drain(answered_by);
+  node->member.raise->Stop();
   node->services.schedules->Stop();
   for (const auto& outbox : node->services.outboxes) outbox->Stop();
   if (has_others) HandOver(node->member.cluster.get(), &limit);

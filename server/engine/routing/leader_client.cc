@@ -70,6 +70,11 @@ void LeaderClient::Return(Submission submission) {
 }
 
 void LeaderClient::Begin(Submission submission) {
+  // The leader would reject it too. But it would be tried again, and hold up the raise behind it.
+  if (const absl::Status taken = parts_.shard->leadership().CheckTakes(submission.command);
+      !taken.ok()) {
+    return std::move(submission.done)(FailedResult(taken));
+  }
   if (stalls_.CommitsNothingFor(options_.wait_micros)) {
     return std::move(submission.done)(FailedResult(absl::UnavailableError(
         absl::StrCat("shard ", options_.shard.value(), " has stopped committing commands",

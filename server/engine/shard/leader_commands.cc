@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
 #include "server/engine/codec/command_codec.h"
 
 namespace holdfast {
@@ -25,18 +26,19 @@ void LeaderCommands::AddDue(LogTime now) {
 }
 
 void LeaderCommands::AddLevel() {
-  if (wanted_level_ <= std::max(machine_->level(), proposed_level_)) return;
-  proposed_level_ = wanted_level_;
-  const bool is_new = machine_->level() == kFirstLevel && wanted_level_ >= kLevelOfDefaultRetry;
+  const FeatureLevel wanted = leadership_->ComingLevel();
+  if (wanted <= std::max(machine_->level(), proposed_level_)) return;
+  proposed_level_ = wanted;
+  const bool is_new = machine_->level() == kFirstLevel && wanted >= kLevelOfDefaultRetry;
   proposer_->SubmitInternal(
       {.request = {},
-       .body = RaiseLevelCommand{.level = wanted_level_,
+       .body = RaiseLevelCommand{.level = wanted,
                                  .default_retry = is_new ? new_default_retry_ : RetryPolicy()}});
 }
 
 bool LeaderCommands::MayExpire() const {
   const BulkWork work = proposer_->bulk_terms().work;
-  if (expiry_ != Expiry::kIdle || work == BulkWork::kRests) return false;
+  if (expiry_ != Expiry::kIdle || work == BulkWork::kRests || !leadership_->serves()) return false;
   return !has_backlog_ || work == BulkWork::kGoesOn;
 }
 
@@ -46,9 +48,9 @@ void LeaderCommands::AddExpire(LogTime now) {
   if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
   if (load_effort_ == 0) expire_began_micros_ = executor_->MonotonicMicros();
   // In a backlog, every second step serves the queues that have come due since it began.
-  const bool turns = has_backlog_ && machine_->level() >= kLevelOfDueOrder;
-  const DueOrder order = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
-                                                                          : DueOrder::kOldestFirst;
+  const DueOrder order = has_backlog_ && expire_order_ == DueOrder::kOldestFirst
+                             ? DueOrder::kNewestFirst
+                             : DueOrder::kOldestFirst;
   const Command expire = {.request = {}, .body = ExpireCommand{steps_.jobs(), order}};
   if (has_backlog_ && LoadAhead(expire, now)) return;
   expiry_ = Expiry::kQueued;
@@ -74,7 +76,7 @@ bool LeaderCommands::LoadAhead(const Command& expire, LogTime now) {
 
 // Marks only go beside other commands, so that an idle shard logs nothing.
 void LeaderCommands::AddMark() {
-  if (machine_->level() < kLevelOfStateMarks || !proposer_->HasWork()) return;
+  if (machine_->level() < kOldestServedLevel || !proposer_->HasWork()) return;
   const int64_t now = executor_->MonotonicMicros();
   if (now < next_mark_micros_) return;
   next_mark_micros_ = now + kMarkEveryMicros;
@@ -98,16 +100,10 @@ LogTime LeaderCommands::NextDeadline() const {
   return MayExpire() ? machine_->NextDeadline() : LogTime::Never();
 }
 
-void LeaderCommands::RaiseTo(FeatureLevel level) { wanted_level_ = std::max(wanted_level_, level); }
-
-// A pending raise counts: it precedes the command in this term's log.
-FeatureLevel LeaderCommands::ComingLevel() const {
-  return std::max(machine_->level(), wanted_level_);
-}
-
 absl::Status LeaderCommands::CheckLevel(std::string_view command) const {
-  const FeatureLevel needed = LevelWithoutSlot(command);
-  const FeatureLevel has = ComingLevel();
+  if (!leadership_->serves()) RETURN_IF_ERROR(leadership_->CheckTakes(command));
+  const FeatureLevel needed = LevelOf(command);
+  const FeatureLevel has = leadership_->ComingLevel();
   if (needed <= has) return absl::OkStatus();
   return absl::UnimplementedError(absl::StrCat(
       "this needs feature level ", needed.value(), ", but the cluster has level ", has.value(),

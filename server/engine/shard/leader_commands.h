@@ -20,6 +20,7 @@
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/pacing/expiry_steps.h"
 #include "server/engine/shard/proposer.h"
+#include "server/engine/shard/shard_leadership.h"
 
 namespace holdfast {
 
@@ -27,11 +28,12 @@ class LeaderCommands {
  public:
   // `new_default_retry`: what a shard of a new cluster begins with (RaiseLevelCommand).
   // `on_loaded`: AddDue has more to do.
-  LeaderCommands(const Executor* executor, const Machine* machine, Applier* applier,
-                 Proposer* proposer, const RetryPolicy& new_default_retry,
-                 std::function<void()> on_loaded)
+  LeaderCommands(const Executor* executor, const Machine* machine,
+                 const ShardLeadership* leadership, Applier* applier, Proposer* proposer,
+                 const RetryPolicy& new_default_retry, std::function<void()> on_loaded)
       : executor_(executor),
         machine_(machine),
+        leadership_(leadership),
         applier_(applier),
         proposer_(proposer),
         new_default_retry_(new_default_retry),
@@ -52,11 +54,8 @@ class LeaderCommands {
   // or has to wait.
   LogTime NextDeadline() const;
 
-  // The shard is to have at least this feature level as soon as it leads.
-  void RaiseTo(FeatureLevel level);
-  // The level at which a command that is submitted now will be applied.
-  FeatureLevel ComingLevel() const;
   // UNIMPLEMENTED, with what to do, if the command needs a higher level than the shard has.
+  // Other errors: those of ShardLeadership::CheckTakes.
   absl::Status CheckLevel(std::string_view command) const;
 
   // Ends the leases of this run of the node, and of earlier ones.
@@ -77,6 +76,7 @@ class LeaderCommands {
 
   const Executor* const executor_;
   const Machine* const machine_;
+  const ShardLeadership* const leadership_;
   Applier* const applier_;
   Proposer* const proposer_;
   const RetryPolicy new_default_retry_;
@@ -88,7 +88,6 @@ class LeaderCommands {
   LogIndex expire_index_;                           // where it is, if proposed
   int64_t expire_began_micros_ = 0;                 // monotonic
   ExpirySteps steps_;
-  FeatureLevel wanted_level_ = kFirstLevel;
   FeatureLevel proposed_level_ = kFirstLevel;  // in this term
   int64_t next_mark_micros_ = 0;               // not before; monotonic
 };

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/mutant.h"
+#include "queue/model/feature_level.h"
 
 namespace holdfast {
 
@@ -30,11 +32,20 @@ void LeaderWorkHost::Submit(Submission submission) const {
 
 void LeaderWorkHost::BeginTerm() {
   EndTerm();
+  awaits_level_ = true;
+  StartIfDue();
+}
+
+void LeaderWorkHost::StartIfDue() {
+  if (!awaits_level_) return;
+  if (machine().level() < kOldestServedLevel && !MutantIs(Mutant::kServesOldLevel)) return;
+  awaits_level_ = false;
   in_term_ = true;
   for (LeaderWork* const work : works_) work->OnLeaderStart();
 }
 
 void LeaderWorkHost::EndTerm() {
+  awaits_level_ = false;
   if (!std::exchange(in_term_, false)) return;
   for (LeaderWork* const work : works_) work->OnLeaderStop();
 }

@@ -31,7 +31,7 @@ class LeaderWork {
  public:
   virtual ~LeaderWork() = default;
 
-  // This replica leads, and has applied all entries of earlier leaders.
+  // This replica leads, has applied all entries of earlier leaders, and has kOldestServedLevel.
   virtual void OnLeaderStart() = 0;
   // The leader has applied an entry. This is on the hot path: compare something cheap, and leave
   // the rest to a timer.
@@ -76,17 +76,20 @@ class LeaderWorkHost {
 
   // --- For the shard.
   void BeginTerm();
-  void Applied() const {
-    if (!in_term_) return;
+  void Applied() {
+    if (!in_term_) return StartIfDue();
     for (LeaderWork* const work : works_) work->OnApplied();
   }
   // Does nothing outside a term.
   void EndTerm();
 
  private:
+  void StartIfDue();
+
   const Parts parts_;
   std::vector<LeaderWork*> works_;
   bool in_term_ = false;
+  bool awaits_level_ = false;  // this replica leads, but the works have not started
 };
 
 }  // namespace holdfast

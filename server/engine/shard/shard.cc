@@ -72,7 +72,7 @@ Shard::Shard(const Options& options, Parts parts)
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
       proposer_(options.proposer, waiting_.table(), &*machine_),
-      leader_commands_(parts_.executor, &*machine_, &applier_, &proposer_,
+      leader_commands_(parts_.executor, &*machine_, &leadership_, &applier_, &proposer_,
                        options.new_default_retry, [this] { Pump(); }),
       throttle_({.node = parts_.paces,
                  .machine = &*machine_,
@@ -160,8 +160,7 @@ absl::StatusOr<AppliedState> Shard::Restore() {
 void Shard::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   if (!leading()) return GiveBack(source_, std::move(submission), leadership_.obstacle());
-  FitToLevel(leader_commands_.ComingLevel(), &submission.command);
-  if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &submission.command);
+  FitToLevel(leadership_.ComingLevel(), &submission.command);
   LeaveOutTopics(*machine_, &submission.command);
   if (const absl::Status level = leader_commands_.CheckLevel(submission.command); !level.ok()) {
     if (submission.done) std::move(submission.done)(FailedResult(level));
@@ -186,17 +185,9 @@ void Shard::Reserve(WaiterPtr waiter) {
   CHECK(parts_.executor->IsCurrent());
   if (waiter->offer_only) return WaitForOffer(std::move(waiter));
   if (!leading()) return GiveBack(source_, std::move(waiter), leadership_.obstacle());
-  if (machine_->level() < kLevelOfQueueTurns) waiter->request.turn = 0;
-  const ReserveRequest& request = waiter->request;
-  if ((request.notes_start || request.revision != QueueRevision()) &&
-      machine_->level() < std::max(kLevelOfRevisions, kLevelOfLateLeases)) {
-    const std::string command =
-        EncodeCommand({.request = {}, .body = ReserveCommandOf(request, machine_->level())});
-    const absl::Status level = leader_commands_.CheckLevel(command);
-    if (!level.ok()) return std::move(waiter->done)(FailedResult(level));
-  }
-  if (MayGrant(*machine_, request)) {
-    if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &waiter->request);
+  if (!leadership_.serves())
+    return std::move(waiter->done)(FailedResult(leadership_.CheckServes()));
+  if (MayGrant(*machine_, waiter->request)) {
     proposer_.Try(std::move(waiter));
     return SchedulePump();
   }
@@ -240,8 +231,8 @@ void Shard::ExpireDeadNodes(absl::FunctionRef<bool(NodeId)> is_lost) {
 
 void Shard::RaiseTo(FeatureLevel level) {
   CHECK(parts_.executor->IsCurrent());
-  leader_commands_.RaiseTo(level);
-  proposer_.SetLevel(leader_commands_.ComingLevel());
+  leadership_.RaiseTo(level);
+  proposer_.SetLevel(leadership_.ComingLevel());
   SchedulePump();
 }
 
@@ -259,7 +250,7 @@ void Shard::SchedulePump() {
 void Shard::Pump() {
   if (!leading()) return;
   const int64_t now_micros = parts_.executor->MonotonicMicros();
-  proposer_.SetLevel(leader_commands_.ComingLevel());
+  proposer_.SetLevel(leadership_.ComingLevel());
   for (;;) {
     proposer_.SetBulkTerms(throttle_.TermsAt(now_micros));
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
@@ -422,7 +413,7 @@ void Shard::OnLeaderStart(Term) {
   if (leadership_.stopped()) return;
   leadership_.Begin();
   leader_commands_.BeginTerm();
-  proposer_.SetLevel(leader_commands_.ComingLevel());
+  proposer_.SetLevel(leadership_.ComingLevel());
   // What this node held before it started belongs to nobody.
   if (options_.incarnation > 1) {
     leader_commands_.ExpireNode({options_.node, parts_.holders->lost()});

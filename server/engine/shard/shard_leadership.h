@@ -1,4 +1,4 @@
-// Whether this replica leads its shard, and the log time that follows from it.
+// Whether this replica leads its shard and may serve clients, and the log time that follows.
 //
 //   follower ──Begin──▶ leader
 //      ▲                  │
@@ -15,11 +15,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "base/executor.h"
+#include "base/mutant.h"
 #include "base/types.h"
 #include "queue/machine.h"
 #include "queue/model/feature_level.h"
@@ -71,6 +73,20 @@ class ShardLeadership {
   // Why this replica does not lead. REQUIRES: !leading().
   const absl::Status& obstacle() const { return obstacle_; }
 
+  // The shard is to have at least this feature level as soon as it leads.
+  void RaiseTo(FeatureLevel level) { wanted_level_ = std::max(wanted_level_, level); }
+  // The level at which a command that is submitted now will be applied. A pending raise counts,
+  // because it precedes the command in the log.
+  FeatureLevel ComingLevel() const { return std::max(machine_->level(), wanted_level_); }
+  // False while old data waits for its raise. Any replica can tell.
+  bool serves() const {
+    return ComingLevel() >= kOldestServedLevel || MutantIs(Mutant::kServesOldLevel);
+  }
+  // UNAVAILABLE unless serves().
+  absl::Status CheckServes() const;
+  // The same, but the cluster's own housekeeping passes at any level. `command` is encoded.
+  absl::Status CheckTakes(std::string_view command) const;
+
   // The leader's log time: stamps for entries, which never decrease. `proposed`: there are commands
   // that the machine has not applied.
   LogTime Stamp(bool proposed) {
@@ -101,6 +117,7 @@ class ShardLeadership {
   ReplicatedLog* log_ = nullptr;
   LastEntry last_;
   Phase phase_ = Phase::kFollower;
+  FeatureLevel wanted_level_ = kFirstLevel;
   absl::Status obstacle_ = absl::UnavailableError("the shard is starting");
 };
 

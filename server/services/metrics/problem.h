@@ -69,6 +69,7 @@ enum class ProblemKind : uint8_t {
   kStartBlocked,
   kTokensDiffer,
   kSecondCluster,
+  kRaiseWaits,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -105,7 +106,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"one_disk", Urgency::kWarning},           {"voters_split", Urgency::kWarning},
     {"standby_removed", Urgency::kNotice},     {"file_damaged", Urgency::kCritical},
     {"start_blocked", Urgency::kWarning},      {"tokens_differ", Urgency::kWarning},
-    {"second_cluster", Urgency::kCritical},
+    {"second_cluster", Urgency::kCritical},    {"raise_waits", Urgency::kCritical},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

@@ -37,7 +37,8 @@ constexpr std::string_view kShareableQueueProblems[] = {
 // The events of libraries are absent, because they may quote headers, requests and stored keys.
 constexpr std::string_view kShareableEvents[] = {
     "anonymous_caller", "audit", "audit_log_failed", "ballast_released", "ballast_restored",
-    "clock_recovered", "clock_skew", "data_damaged", "data_rebuilding", "detour_ended",
+    "clock_recovered", "clock_skew", "data_damaged", "data_raised", "data_rebuilding",
+    "detour_ended", "raise_waits",
     "disk_filling", "disk_full", "disk_recovered", "disk_sick", "disk_well", "http_port_taken",
     "jwt_keys_loaded", "link_broken", "member_caught_up", "member_connected", "member_lagging",
     "member_lost", "member_refused", "notify_failed", "plaintext_listener", "problem_ended",
