@@ -37,6 +37,8 @@ tests:
       - {series: 'holdfast_problems{job="new",instance="1",kind="start_blocked"}', values: '0x15 1x4'}
       - {series: 'holdfast_problems{job="second_cluster",instance="1",kind="second_cluster"}', values: '0x19 1'}
       - {series: 'holdfast_problems{job="mended",instance="1",kind="second_cluster"}', values: '1x18 0x1'}
+      - {series: 'holdfast_problems{job="raise_waits",instance="1",kind="raise_waits"}', values: '1x20'}
+      - {series: 'holdfast_problems{job="new",instance="1",kind="raise_waits"}', values: '0x19 1'}
     promql_expr_test:
       - expr: sum by (job, alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -51,3 +53,4 @@ tests:
           - {labels: '{job="voters_split",alertname="HoldfastVotersSplit"}', value: 1}
           - {labels: '{job="standby_removed",alertname="HoldfastStandbyRemoved"}', value: 1}
           - {labels: '{job="second_cluster",alertname="HoldfastSecondCluster"}', value: 1}
+          - {labels: '{job="raise_waits",alertname="HoldfastRaiseWaits"}', value: 1}

@@ -72,6 +72,7 @@ holdfast_package(
         "//server/net",
         "//server/net/dial",
         "@absl",
+        "@grpc//:grpc++",
         "@protobuf",
     ],
 )

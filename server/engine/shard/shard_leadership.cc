@@ -14,11 +14,13 @@ bool IsOneOf(const CommandBody& body) {
   return (std::holds_alternative<Bodies>(body) || ...);
 }
 
-// What an operator needs to remove a lost member, or to take a backup first.
+// What an operator needs to remove a lost member, to recover the cluster, or to take a backup
+// first.
 bool IsHousekeeping(std::string_view command) {
   const absl::StatusOr<DecodedCommand> decoded = DecodeCommand(command);
   return decoded.ok() &&
          IsOneOf<PutClusterRecordCommand, PutCatalogCommand,  // members, placement and tokens
+                 NodeLostCommand,                             // a recovery
                  PutOutboxCommand,                            // the pause during a backup
                  OpenSessionCommand, CloseSessionCommand,     // to forward these
                  ReturnUndeliveredCommand,                    // IdleCommand, which probes a shard

@@ -143,6 +143,16 @@ groups:
             Both clusters may hand out the same jobs. `holdfast problems` names the nodes. Stop one cluster, and
             keep the data directories of both. See docs/troubleshooting.md.
 
+      - alert: HoldfastRaiseWaits
+        expr: max by (job, namespace) (holdfast_problems{kind="raise_waits"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} serves no jobs, because it cannot raise its old data yet."
+          description: >-
+            The raise needs every member. `holdfast cluster status` names the missing ones. Start them, or
+            remove those that are lost. See docs/upgrades.md.
+
       - alert: HoldfastDiskSick
         expr: max by (job, namespace, member) (holdfast_member_ailment{kind="disk_sick"}) > 0
         for: 1m
