@@ -67,8 +67,6 @@ inline constexpr FeatureLevel kLevelOfFailureTotals(5);
 inline constexpr FeatureLevel kLevelOfPauseReasons(5);
 // An expiry can begin with the queues that came due last (DueOrder).
 inline constexpr FeatureLevel kLevelOfDueOrder(5);
-// A large command is logged in parts, with other entries between them (CommandPart).
-inline constexpr FeatureLevel kLevelOfParts(5);
 // Cron expressions can have L, W, # and ranges that wrap around.
 inline constexpr FeatureLevel kLevelOfExtendedCron(6);
 // An undelivered job keeps its waiting key (DedupScope) and returns exactly the rate token that it
@@ -86,8 +84,6 @@ inline constexpr FeatureLevel kLevelOfOutbox(6);
 inline constexpr FeatureLevel kLevelOfHistory(6);
 // A job that is replaced again and again can have a longest delay (JobSpec::max_delay).
 inline constexpr FeatureLevel kLevelOfMaxDelay(6);
-// An interval schedule can have a start.
-inline constexpr FeatureLevel kLevelOfScheduleStarts(6);
 // Queues can push their jobs (push.h).
 inline constexpr FeatureLevel kLevelOfPush(6);
 // An enqueue can require its queue, a touch can change the token, and a change of options can have

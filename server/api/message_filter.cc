@@ -31,8 +31,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kBoundVersion = 1;
-constexpr uint8_t kFencedBoundVersion = 2;  // the same fields; see FenceOlderVersions
-constexpr uint8_t kLetterBoundVersion = 3;  // likewise
+constexpr uint8_t kBoundVersionMax = 3;  // stored tasks have 2 and 3, with the same fields
 constexpr char kErrorGroupPrefix[] = "g";
 constexpr char kLetterGroupPrefix[] = "x";
 constexpr char kPatternOfExpiry[] = "its time to live ended";
@@ -56,7 +55,7 @@ Violation ParseBound(const std::string& text, std::string_view queue, JobBound* 
   reader.Fixed32(&tag);
   reader.Varint(&last_job);
   reader.Varint(&micros);
-  const bool is_known = version >= kBoundVersion && version <= kLetterBoundVersion;
+  const bool is_known = version >= kBoundVersion && version <= kBoundVersionMax;
   if (!decoded || !reader.Done() || !is_known || tag != BoundQueueTag(queue)) {
     return MakeViolation("filter.bound", "was not returned by a list of this queue");
   }
@@ -183,17 +182,6 @@ std::string BoundText(std::string_view queue, const JobBound& bound) {
 std::string SelectorText(const FollowUpSelector& selector) {
   return absl::StrCat(selector.predecessor.value(), "-", selector.first.value(), "-",
                       selector.last.value());
-}
-
-void FenceOlderVersions(v1::JobFilter* filter) {
-  std::string bytes;
-  const bool of_letters = filter->error_group().starts_with(kLetterGroupPrefix);
-  if (!(of_letters || filter->error_group().starts_with(kErrorGroupPrefix)) ||
-      !absl::WebSafeBase64Unescape(filter->bound(), &bytes) || bytes.empty()) {
-    return;
-  }
-  bytes[0] = static_cast<char>(of_letters ? kLetterBoundVersion : kFencedBoundVersion);
-  filter->set_bound(absl::WebSafeBase64Escape(bytes));
 }
 
 std::string ErrorPattern(std::string_view message) {

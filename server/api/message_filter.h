@@ -27,10 +27,6 @@ inline JobBound BoundOf(const JobListResult& list) { return {list.last_job, list
 // The opaque form for JobFilter.bound, valid only for this queue.
 std::string BoundText(std::string_view queue, const JobBound& bound);
 
-// Makes older versions refuse a filter whose error group they do not know. They would find no jobs
-// for it, and report that a task is done. REQUIRES: JobMatcher::Parse accepts the filter.
-void FenceOlderVersions(v1::JobFilter* filter);
-
 // The first line, up to about 200 bytes, with "#" for each number and id that is not a status code.
 // If that part has no code, the first code of the rest follows it. Keeps UTF-8 valid.
 std::string ErrorPattern(std::string_view message);

@@ -11,7 +11,6 @@ namespace {
 
 // After a leader was moved for balance, the node moves no other for so long.
 constexpr int64_t kBalanceApartMicros = 300'000;
-constexpr FeatureLevel kLevelOfStableLeaders(7);
 // A node that has been connected for so long has started all of its shards.
 constexpr int64_t kSettledAfterMicros = 1'000'000;
 // Between two attempts to move one shard away from a full or sick disk. The shard accepts nothing
@@ -80,11 +79,6 @@ void LeaderPlacement::Balance(ShardId shard, Group* group, const raft::Status& s
   if (now_micros - since < balance_after_micros_ || now_micros < free_from) return;
   std::vector<Candidate> candidates =
       Candidates(status, members, balance_after_micros_, now_micros);
-  // While a voter is down or full, older versions prefer other leaders, and would hand shards back.
-  const bool may_disagree =
-      !planned.has_value() && members.level < kLevelOfStableLeaders &&
-      std::ranges::any_of(candidates, [](const Candidate& one) { return !one.up || one.full; });
-  if (may_disagree) return;
   if (planned.has_value()) {
     std::erase_if(candidates,
                   [&planned](const Candidate& one) { return one.node != *planned || one.full; });

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "queue/model/feature_level.h"
 #include "server/auth/auth.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/jwt_callers.h"
@@ -19,7 +20,6 @@
 #include "server/daemon/key_discovery.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_safeguards.h"
-#include "server/daemon/serve_sqs.h"
 #include "server/net/http_client/document_fetcher.h"
 
 namespace holdfast {
@@ -147,7 +147,7 @@ absl::Status StartAuth(const ServeConfig& config, ServedMember* member) {
                                  .engine = member->engine->router(),
                                  .client_engine = member->metered.get(),
                                  .has_other_nodes = [member] { return member->has_others(); }};
-  options.has_sqs_level = [member] { return HasSqsLevel(*member->membership); };
+  options.has_sqs_level = [member] { return member->membership->Get()->level >= kLevelOfLabels; };
   ASSIGN_OR_RETURN(const DocumentFetcher::Options fetching, KeyFetcherOptions(config));
   if (settings.discovers_jwt_keys()) {
     ASSIGN_OR_RETURN(auto rules, auth::OpenIdDiscovery::Of(config.jwt_issuer));

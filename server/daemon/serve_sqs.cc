@@ -1,6 +1,5 @@
 #include "server/daemon/serve_sqs.h"
 
-#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -9,7 +8,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "queue/model/feature_level.h"
 #include "rpc/connection.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/host_guard.h"
@@ -23,8 +21,6 @@ namespace {
 
 std::string WhySqsIsNotReady(const ServedMember& member, const GrpcServer& grpc) {
   if (std::string why = WhyNotReady(member, grpc); !why.empty()) return why;
-  if (!HasSqsLevel(*member.membership))
-    return "the SQS port needs feature level 6: run holdfast cluster upgrade";
   return member.process.auth->gatekeeper()->HasWrongSqsKeys()
              ? "this node's --sqs-key-file fits none of the cluster's SQS tokens"
              : "";
@@ -49,17 +45,6 @@ HttpRoute SqsApiRoute(const ServeConfig& config, ServedServices* services, const
     return request.connection->tls || hosts->IsOwn(request.host);
   };
   api.is_draining = [grpc] { return grpc->is_draining(); };
-  // The level never falls, so requests need not keep taking the membership's lock.
-  api.has_level = [services, reached = std::make_shared<std::atomic<bool>>(false)] {
-    if (!reached->load() && HasSqsLevel(*services->member.membership)) reached->store(true);
-    return reached->load();
-  };
-  api.level = [services, is_newest = std::make_shared<std::atomic<bool>>(false)] {
-    if (is_newest->load()) return kNewestLevel;
-    const FeatureLevel level = services->member.membership->Get()->level;
-    if (level == kNewestLevel) is_newest->store(true);
-    return level;
-  };
   return {.kind = HttpRoute::Kind::kPrefix,
           .path = "",
           .handler = sqs::ApiHandler(std::move(api)),
@@ -67,8 +52,6 @@ HttpRoute SqsApiRoute(const ServeConfig& config, ServedServices* services, const
 }
 
 }  // namespace
-
-bool HasSqsLevel(const Membership& membership) { return membership.Get()->level >= kLevelOfLabels; }
 
 absl::Status OpenSqsPort(const ServeConfig& config, ServedPorts* ports) {
   if (!config.serves_sqs()) return absl::OkStatus();

@@ -9,9 +9,6 @@
 
 namespace holdfast {
 
-// Whether the cluster's feature level allows the port's requests and keys. Any thread.
-bool HasSqsLevel(const Membership& membership);
-
 // Opens the port if --listen-sqs asks for it. Errors: as ListenOn.
 // REQUIRES: on the main thread, after OpenHttpPort.
 absl::Status OpenSqsPort(const ServeConfig& config, ServedPorts* ports);

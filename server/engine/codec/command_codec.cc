@@ -559,39 +559,19 @@ bool HasRequestIdentity(std::string_view command) {
   return (command[1] & (kHasSession | kHasDigest | kInSlot)) != 0;
 }
 
-bool HasRequestSlot(std::string_view command) {
-  return command.size() >= kHeadBytesMin && IsSlotFlag(command[1]);
-}
-
-void DropRequestSlot(std::string* command) {
-  if (!HasRequestSlot(*command)) return;
-  ByteReader in(std::string_view(*command).substr(kHeadBytesMin));
-  RequestSlot slot;
-  if (!ReadRequestSlot(&in, &slot)) return;
-  command->erase(kHeadBytesMin, command->size() - kHeadBytesMin - in.remaining());
-  (*command)[1] = static_cast<char>((*command)[1] ^ (kInSlot | kHasDigest));
-}
-
-FeatureLevel LevelWithoutSlot(std::string_view command) {
+FeatureLevel LevelOf(std::string_view command) {
+  const bool has_slot = command.size() >= kHeadBytesMin && IsSlotFlag(command[1]);
   FeatureLevel level;
   TakeLevel(&command, &level);
-  return level;
-}
-
-FeatureLevel LevelOf(std::string_view command) {
-  const FeatureLevel level = LevelWithoutSlot(command);
-  return HasRequestSlot(command) ? std::max(level, kLevelOfRequestSlots) : level;
+  return has_slot ? std::max(level, kLevelOfRequestSlots) : level;
 }
 
 void FitToLevel(FeatureLevel level, std::string* command) {
-  if (LevelWithoutSlot(*command) <= level) return;
-  if (level < kLevelOfNamingKeys) DropNamingKeys(command);
-  if (LevelWithoutSlot(*command) <= level) return;
+  if (LevelOf(*command) <= level) return;
   DecodedCommand decoded;
   if (!DecodeCommand(*command, &decoded).ok()) return;
   const bool had_defaults = DropSafeDefaults(level, &decoded.command);
-  const bool had_rejections = DropRejections(level, &decoded.command);
-  if (DropOptionalParts(level, &decoded.command.body) || had_rejections || had_defaults) {
+  if (DropUnknownOptions(level, &decoded.command.body) || had_defaults) {
     *command = EncodeCommand(decoded.command, decoded.payloads);
   }
 }

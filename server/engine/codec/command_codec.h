@@ -163,18 +163,10 @@ class EnqueueEncoder {
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.
 FeatureLevel LevelOf(std::string_view command);
-// Removes what a shard of `level` cannot read and the command can do without: the failure text of a
-// release or bury, a delete's results, worker and keep, a touch's progress, a pause's reason,
-// rejections, guards, most switches, and newer options at their defaults. So new clients work
-// before the cluster is upgraded.
+// Removes what a shard of `level` cannot read and the command can do without: guards, most
+// switches, and newer options at their defaults. So new clients work before the cluster is
+// upgraded. The result may still need kOldestServedLevel.
 void FitToLevel(FeatureLevel level, std::string* command);
-
-// FitToLevel keeps a RequestSlot. A sender's replica may be behind, and a copy without its slot
-// would not find the answer to a copy with it. So drop it only for the leader's level or version,
-// and keep the original for the next leader.
-bool HasRequestSlot(std::string_view command);
-void DropRequestSlot(std::string* command);
-FeatureLevel LevelWithoutSlot(std::string_view command);
 
 // Whether an encoded command has a session or a digest. REQUIRES: made by an encoder above.
 bool HasRequestIdentity(std::string_view command);

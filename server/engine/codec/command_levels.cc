@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
-#include <utility>
 #include <variant>
 
 #include "queue/model/command_traits.h"
@@ -186,11 +185,6 @@ void DropUnknownDefaults(FeatureLevel level, Body* body) {
   body->fields &= OptionFieldsUpTo(std::max(level, LevelOfOptions(used)));
 }
 
-// Below that level, no job is a child.
-void DropResultForParent(FeatureLevel level, ResultView* result) {
-  if (result->only_for_parent && level < kLevelOfWorkflows) *result = kResultLostToFullDisk;
-}
-
 }  // namespace
 
 FeatureLevel LevelOfIdentity(const RequestIdentity& request) {
@@ -211,44 +205,8 @@ FeatureLevel LevelNeededBy(const Command& command) {
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 
-bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
-  if (auto* release = std::get_if<ReleaseCommand>(body)) {
-    if (level < kLevelOfFailureRecords) release->failure = {};
-  } else if (auto* bury = std::get_if<BuryCommand>(body)) {
-    if (level < kLevelOfFailureRecords) bury->failure = {};
-  } else if (auto* done = std::get_if<DeleteCommand>(body)) {
-    if (level < kLevelOfHistory) *done = {.leases = std::move(done->leases), .rule = done->rule};
-    for (ResultView& result : done->results) DropResultForParent(level, &result);
-  } else if (auto* complete = std::get_if<CompleteCommand>(body)) {
-    DropResultForParent(level, &complete->result);
-    if (level < kLevelOfWaits) complete->progress.reset();
-  } else if (auto* pushed = std::get_if<SettlePushCommand>(body)) {
-    DropResultForParent(level, &pushed->result);
-  } else if (auto* by_id = std::get_if<DeleteJobCommand>(body)) {
-    if (level < kLevelOfHistory) by_id->keep_seconds = 0;
-  } else if (auto* touch = std::get_if<TouchCommand>(body)) {
-    if (level < kLevelOfHistory) touch->progress.reset();
-  } else if (auto* reserve = std::get_if<ReserveCommand>(body)) {
-    if (level < kLevelOfQueueTurns) reserve->turn = 0;
-    if (level < kLevelOfWaits) reserve->knows_waits = false;
-  } else if (auto* kick = std::get_if<KickCommand>(body)) {
-    if (level < kLevelOfWaits) kick->takes_sleepers = false;
-  } else if (auto* move = std::get_if<MoveCommand>(body)) {
-    for (MoveCommand::Move& each : move->moves) {
-      if (level < kLevelOfPushReceipts) each = {.job = each.job, .target = each.target};
-    }
-  } else if (auto* deliver = std::get_if<DeliverCommand>(body)) {
-    for (Arrival& arrival : deliver->arrivals) {
-      arrival.is_retry &= level >= kLevelOfDraining;
-      arrival.awaits_descendants &= level >= kLevelOfWaits;
-    }
-  } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
-    if (level < kLevelOfPauseReasons) pause->reason = {};
-  } else if (auto* update = std::get_if<UpdateGroupCommand>(body)) {
-    if (level < kLevelOfGroupCaps && !update->overrides.max_jobs.has_value()) {
-      update->fields &= kAllOverrideFields & ~kOverrideMaxJobs;
-    }
-  } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
+bool DropUnknownOptions(FeatureLevel level, CommandBody* body) {
+  if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
     DropUnknownDefaults(level, put);
   } else if (auto* configure = std::get_if<ConfigureQueueCommand>(body)) {
     DropUnknownDefaults(level, configure);
@@ -276,18 +234,6 @@ bool DropSafeDefaults(FeatureLevel level, Command* command) {
     }
   };
   std::visit(drop_now, command->body);
-  return true;
-}
-
-bool DropRejections(FeatureLevel level, Command* command) {
-  if (level >= kLevelOfKeptKeys || command->rejects == Rejections()) return false;
-  if (level >= kLevelOfWarnings && (command->rejects.causes & kCausesOfLevel8) != 0) {
-    const uint32_t causes = command->rejects.causes;
-    command->rejects.causes &= kCausesOfLevel8;
-    return command->rejects.causes != causes;
-  }
-  if (command->rejects.is_dry_run) *command = {.request = {}, .body = KickJobsCommand()};
-  command->rejects = {};
   return true;
 }
 

@@ -14,13 +14,12 @@ namespace holdfast {
 FeatureLevel LevelNeededBy(const Command& command);
 FeatureLevel LevelOfIdentity(const RequestIdentity& request);
 
-// See FitToLevel. False if this kind of command has nothing to drop.
-bool DropOptionalParts(FeatureLevel level, CommandBody* body);
-
-// The same for Command::rejects. A dry run becomes a command without jobs.
-bool DropRejections(FeatureLevel level, Command* command);
-// The same for what kLevelOfSwitches adds to older commands, which then act as they used to. A
-// resume that ends only holds stays, because it would otherwise end a pause.
+// The two parts of FitToLevel. Each returns false if this kind of command has nothing to drop.
+//
+// Removes the options that `level` lacks from a command that leaves them at their defaults.
+bool DropUnknownOptions(FeatureLevel level, CommandBody* body);
+// Removes what kLevelOfSwitches adds to older commands, which then act as they used to. A resume
+// that ends only holds stays, because it would otherwise end a pause.
 bool DropSafeDefaults(FeatureLevel level, Command* command);
 
 }  // namespace holdfast

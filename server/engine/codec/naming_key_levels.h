@@ -1,12 +1,10 @@
-// Keys without a scope (DedupScope::kNaming) need kLevelOfNamingKeys. Below that level, they get
-// the scope kWindow.
+// Finds the keys without a scope (DedupScope::kNaming), which need kLevelOfNamingKeys.
 //
 // Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_ENGINE_CODEC_NAMING_KEY_LEVELS_H_
 #define HOLDFAST_SERVER_ENGINE_CODEC_NAMING_KEY_LEVELS_H_
 
-#include <string>
 #include <string_view>
 
 #include "queue/model/command.h"
@@ -21,9 +19,6 @@ inline bool HasNamingKey(const AddressedJob& job) {
 }
 // Whether one of its follow-ups has one.
 bool BatchHasNamingKey(const BatchChange& batch);
-
-// Changes all such keys of an encoded command. Leaves bytes that are no command as they are.
-void DropNamingKeys(std::string* command);
 
 }  // namespace holdfast
 

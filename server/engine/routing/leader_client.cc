@@ -47,7 +47,7 @@ LeaderClient::LeaderClient(const Options& options, const Parts& parts)
       notifier_(options.shard, parts.executor, parts.forwarder) {}
 
 FeatureLevel LeaderClient::level() const {
-  const FeatureLevel own = parts_.shard->machine().level();
+  const FeatureLevel own = std::max(parts_.shard->machine().level(), kOldestServedLevel);
   return role_.is_placed && !parts_.shard->leading() ? std::max(own, facts_.level()) : own;
 }
 
@@ -107,8 +107,6 @@ void LeaderClient::OnLeader(ReplicaId leader) {
   reader_.OnLeader(leader);
   const bool was_remote = IsRemote();
   if (std::exchange(leader_, leader) != leader) {
-    chains_ = Chains::kUsed;
-    leader_lacks_slots_ = false;
     interrupted_ = true;
     paused_ = false;
     if (leader != ReplicaId()) stalls_.OnNewLeader();
@@ -244,15 +242,12 @@ bool LeaderClient::MaySend() {
     interrupted_ = false;
     ++link_.chain;
     link_.position = 0;
-    if (chains_ == Chains::kMissingReady) chains_ = Chains::kMissing;
   }
-  return in_flight_ < (chains_ == Chains::kMissing ? 1 : options_.in_flight_max);
+  return in_flight_ < options_.in_flight_max;
 }
 
 ChainLink LeaderClient::NextLink() {
-  if (leader_ == options_.self || chains_ != Chains::kUsed || MutantIs(Mutant::kStreamOvertakes)) {
-    return {};
-  }
+  if (leader_ == options_.self || MutantIs(Mutant::kStreamOvertakes)) return {};
   if (link_.sender == 0) {
     link_.sender = options_.self.value() * 0x9e3779b97f4a7c15 +
                    static_cast<uint64_t>(parts_.executor->WallMicros());
@@ -299,14 +294,7 @@ bool LeaderClient::Send(Calls::iterator it) {
   if (call->attempt == 0) call->first_sent_micros = call->sent_micros;
   if (!here && call->attempt == 0) forwarded_.store(forwarded() + 1, std::memory_order_relaxed);
   const NodeId asker = role_.is_placed ? parts_.holders->node() : NodeId();
-  std::string slotless;  // a copy, because the next leader may know slots
-  if (leader_lacks_slots_ && HasRequestSlot(call->command)) {
-    slotless = call->command;
-    DropRequestSlot(&slotless);
-  }
-  const std::string_view command = slotless.empty() ? call->command : slotless;
-  const ForwardedSlot slot = leader_lacks_slots_ ? ForwardedSlot::kMayBeLost : ForwardedSlot::kKept;
-  SendTo(EncodeForwardRequest(call->maybe_executed, command, identity, NextLink(), asker, slot),
+  SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity, NextLink(), asker),
          [this, number, attempt = ++call->attempt](ExecuteResult result) {
            Answered(number, attempt, std::move(result));
          });
@@ -420,7 +408,6 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   const bool no_room = call.session != 0 && code == OutcomeCode::kRequestTableFull;
   if (result.status.ok() && !session_ended && !no_room) {
     if (call.session != 0) session_used_micros_ = parts_.executor->MonotonicMicros();
-    if (is_latest && chains_ == Chains::kMissing) chains_ = Chains::kMissingReady;
     // The reply of another node tells the time only in a placed cluster.
     if (result.now == LogTime()) result.now = parts_.shard->queries()->TimeNow();
     if (!result.outcome.grants.empty()) {
@@ -431,17 +418,6 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   }
   // What does not answer it counts only from the latest attempt.
   if (!is_latest) return;
-  if (IsRefusalOfFormat(result.status)) {
-    leader_lacks_slots_ = true;
-    if (IsRefusalOfChains(result.status)) chains_ = Chains::kMissing;
-    return Retry(number);
-  }
-  // It was upgraded, and leads again, without this node noticing.
-  if (result.status == LeaderIsNewerError()) {
-    chains_ = Chains::kUsed;
-    leader_lacks_slots_ = false;
-    return Retry(number);
-  }
   if (session_ended) {
     if (call.session == sessions_made_) session_ = SessionId();
     if (call.maybe_executed) return Finish(it, FailedResult(Undecided(call)));
@@ -456,7 +432,7 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   if (absl::IsResourceExhausted(result.status) && call.maybe_executed) return Retry(number);
   // The caller retries this one, because later commands may have passed it.
   if (absl::IsUnimplemented(result.status) &&
-      LevelWithoutSlot(call.command) <= parts_.shard->proposer().level()) {
+      LevelOf(call.command) <= parts_.shard->proposer().level()) {
     result.status = absl::UnavailableError(
         absl::StrCat("the leader of shard ", options_.shard.value(),
                      " has not reached the cluster's feature level yet; retry the call"));

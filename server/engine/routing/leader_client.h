@@ -87,7 +87,8 @@ class LeaderClient final : public CommandSource {
 
   Shard* shard() const { return parts_.shard; }
   ReplicaId leader() const { return leader_; }
-  // The shard's feature level, as far as this node knows.
+  // The shard's feature level, as far as this node knows. At least kOldestServedLevel, because a
+  // leader below that accepts no client's command.
   FeatureLevel level() const;
   ShardReader* reader() { return &reader_; }
   StallWatch* stalls() { return &stalls_; }
@@ -207,17 +208,9 @@ class LeaderClient final : public CommandSource {
   bool pump_later_ = false;
   bool watching_ = false;
 
-  // What is known about the leader's support for chains.
-  enum class Chains : uint8_t {
-    kUsed,
-    kMissing,       // it is of an older version, and gets one command at a time until it takes one
-    kMissingReady,  // it has taken one since the last interruption
-  };
-  Chains chains_ = Chains::kUsed;
-  bool leader_lacks_slots_ = false;  // it is of an older version
-  ChainLink link_ = {.chain = 1};    // of the next command that is forwarded
-  bool interrupted_ = false;         // the chain has ended, and the next has not begun
-  bool paused_ = false;              // until the timer of PumpLater, or the next leader
+  ChainLink link_ = {.chain = 1};  // of the next command that is forwarded
+  bool interrupted_ = false;       // the chain has ended, and the next has not begun
+  bool paused_ = false;            // until the timer of PumpLater, or the next leader
 
   SessionId session_;  // open; SessionId(): none
   uint64_t sessions_made_ = 0;

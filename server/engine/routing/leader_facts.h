@@ -40,8 +40,8 @@ class LeaderFacts {
   void OnLeader(ReplicaId leader);
   void Learn(const ShardFacts& facts);
 
-  // Until a leader has told it, the level that placement needs.
-  FeatureLevel level() const { return level_ == FeatureLevel() ? kLevelOfPlacement : level_; }
+  // 0 until a leader has reported it.
+  FeatureLevel level() const { return level_; }
 
  private:
   void Ask();

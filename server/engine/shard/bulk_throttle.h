@@ -54,8 +54,7 @@ class BulkThrottle {
                        parts_.applier->refills_backlog();
     Proposer::BulkTerms terms = {.work = waits ? BulkWork::kWaits : BulkWork::kGoesOn,
                                  .large_rests_after_micros = std::nullopt,
-                                 .entry_bytes = large_.EntryBytes(now_micros),
-                                 .may_split = parts_.machine->level() >= kLevelOfParts};
+                                 .entry_bytes = large_.EntryBytes(now_micros)};
     if (mass_.rests_until_micros() > now_micros) terms.work = BulkWork::kRests;
     if (large_.rests_until_micros() > now_micros) {
       terms.large_rests_after_micros = now_micros - LargePace::kPatienceMicros;

@@ -39,16 +39,15 @@ void GiveBack(CommandSource* source, Proposer::InFlight entry, const absl::Statu
     if (slot.waiter != nullptr) {
       GiveBack(source, std::move(slot.waiter), why);
     } else if (slot.done) {
-      GiveBack(
-          source,
-          Submission{.command = slot.original != nullptr ? *slot.original : std::string(command),
-                     .queue = "",
-                     .jobs = 0,
-                     .done = std::move(slot.done),
-                     .permit = std::move(slot.permit),
-                     .from_peer = slot.from_peer,
-                     .ticket = slot.ticket},
-          why);
+      GiveBack(source,
+               Submission{.command = std::string(command),
+                          .queue = "",
+                          .jobs = 0,
+                          .done = std::move(slot.done),
+                          .permit = std::move(slot.permit),
+                          .from_peer = slot.from_peer,
+                          .ticket = slot.ticket},
+               why);
     }
   }
 }

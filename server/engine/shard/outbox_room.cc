@@ -34,8 +34,7 @@ bool LacksOutboxRoom(const Machine& machine, std::string_view command) {
   if (!IsInScope(source, decoded.command.scope)) return false;
   return std::ranges::any_of(complete.follow_ups, [&](const AddressedJob& next) {
     if (next.role != JobRole::kPlain) return !outbox.HasRoomForChild(next.queue);
-    const bool is_exempt = next.queue == source && machine.level() >= kLevelOfDraining;
-    return !is_exempt && !outbox.HasRoom(next.queue);
+    return next.queue != source && !outbox.HasRoom(next.queue);
   });
 }
 

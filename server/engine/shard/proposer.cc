@@ -38,8 +38,6 @@ void Proposer::SubmitInternal(const Command& command) {
 }
 
 void Proposer::Submit(Submission&& submission) {
-  submission.predates_slots = !knows_request_slots();
-  if (submission.predates_slots) ++predating_slots_;
   if (bulk_.Offer(&submission, pending_ever_)) return;
   ++pending_ever_;
   pending_.push_back(std::move(submission));
@@ -80,12 +78,9 @@ void Proposer::ForgetReserves(const InFlight& entry) {
 
 void Proposer::AddReserve(WaiterPtr waiter) {
   const ReserveRequest& request = waiter->request;
-  // A reserve may wait through an upgrade. Shard::Reserve has cleared a turn that the level lacks.
-  const FeatureLevel level = std::max(level_, kLevelOfQueueTurns);
-  ReserveCommand reserve = ReserveCommandOf(request, level);
+  ReserveCommand reserve = ReserveCommandOf(request, level_);
   if (machine_ != nullptr && !request.for_push) LeaveOutTopics(*machine_, &reserve);
   commands_.push_back(EncodeCommand({.request = request.request, .body = std::move(reserve)}));
-  if (!LogsRequestSlots()) DropRequestSlot(&commands_.back());
   bytes_ += EntryCost(commands_.back().size());
   slots_.push_back({.done = nullptr, .permit = {}, .waiter = std::move(waiter)});
 }
@@ -110,20 +105,8 @@ void Proposer::AddParked(const std::string& queue, uint32_t jobs) {
   }
 }
 
-std::string Proposer::SlotlessCopyOf(const std::string& command) const {
-  if (LogsRequestSlots() || !HasRequestSlot(command)) return {};
-  std::string copy = command;
-  DropRequestSlot(&copy);
-  return copy;
-}
-
 void Proposer::Add(Submission&& submission) {
   slots_.push_back(SlotOf(&submission));
-  if (std::string slotless = SlotlessCopyOf(submission.command); !slotless.empty()) {
-    slots_.back().original =
-        std::make_unique<const std::string>(std::exchange(submission.command, std::move(slotless)));
-  }
-  if (submission.predates_slots) --predating_slots_;
   bytes_ += EntryCost(submission.command.size());
   commands_.push_back(std::move(submission.command));
   if (submission.jobs > 0 && parked_->size() > 0) AddParked(submission.queue, submission.jobs);
@@ -152,16 +135,13 @@ size_t Proposer::PartBytes() const { return std::min(terms_.entry_bytes, options
 bool Proposer::Splits() const {
   const BulkScheduler::Item& next = bulk_.Front();
   const size_t bytes = next.submission.command.size();
-  return split_bytes_ > 0 || (terms_.may_split && next.is_bulk && !FitsIn(bytes, PartBytes()) &&
-                              bytes <= kSplitCommandBytesMax);
+  return split_bytes_ > 0 ||
+         (next.is_bulk && !FitsIn(bytes, PartBytes()) && bytes <= kSplitCommandBytesMax);
 }
 
 Proposer::Entry Proposer::BuildPart(LogTime now) {
   internal_count_ = 0;
-  const std::string& original = bulk_.Front().submission.command;
-  // The level may rise between the parts. Another copy is as large, so it waits behind this one.
-  if (split_bytes_ == 0) slotless_split_ = SlotlessCopyOf(original);
-  const std::string_view command = slotless_split_.empty() ? original : slotless_split_;
+  const std::string_view command = bulk_.Front().submission.command;
   std::string_view bytes = command.substr(split_bytes_);
   if (!FitsIn(bytes.size(), PartBytes())) bytes = bytes.substr(0, PartBytes());
   const CommandPart part = {
@@ -175,9 +155,7 @@ void Proposer::AdvanceSplit(InFlight* part) {
   last_bulk_bytes_ = proposed.command_bytes;
   split_bytes_ = proposed.is_last() ? 0 : split_bytes_ + proposed.bytes.size();
   if (!proposed.is_last()) return;
-  std::string().swap(slotless_split_);
   Submission submission = bulk_.Pop();
-  if (submission.predates_slots) --predating_slots_;
   part->split_command = std::move(submission.command);
   part->slots.push_back(SlotOf(&submission));
 }
@@ -285,7 +263,6 @@ std::vector<Proposer::InFlight> Proposer::TakeInFlight(LogIndex committed) {
 Proposer::Pending Proposer::TakePending() {
   internal_.clear();
   split_bytes_ = 0;
-  std::string().swap(slotless_split_);
   for (const WaiterPtr& waiter : trying_) reserves_.erase(waiter->id);
   return {.submissions = TakeUnproposed(), .waiters = std::exchange(trying_, {})};
 }
@@ -295,7 +272,6 @@ std::deque<Submission> Proposer::TakeUnproposed() {
   if (split_bytes_ > 0) begun = bulk_.Pop();
   // A queue's commands in the scheduler are later than its others.
   while (!bulk_.empty()) pending_.push_back(bulk_.Pop());
-  predating_slots_ = begun.has_value() && begun->predates_slots ? 1 : 0;
   if (begun.has_value()) {
     const bool is_back = bulk_.Offer(&*begun, 0);
     CHECK(is_back);

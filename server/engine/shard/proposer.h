@@ -65,8 +65,6 @@ class Proposer {
     WaiterPtr waiter;
     bool from_peer = false;
     uint64_t ticket = 0;
-    // The command as it was submitted, if the entry has it without its RequestSlot.
-    std::unique_ptr<const std::string> original = nullptr;
   };
   // What an entry takes from the scheduler.
   enum class Bulk : uint8_t { kNothing, kCommands, kPart };
@@ -76,7 +74,6 @@ class Proposer {
     // If set, large commands that arrived later than this rest.
     std::optional<int64_t> large_rests_after_micros = std::nullopt;
     size_t entry_bytes = SIZE_MAX;
-    bool may_split = false;  // else a larger command goes alone
   };
   // An entry that was proposed and is not applied.
   struct InFlight {
@@ -97,13 +94,9 @@ class Proposer {
   // The reserve goes into the next entry.
   void Try(WaiterPtr waiter);
 
-  // The level at which the next entries will be applied. They leave out each RequestSlot below
-  // kLevelOfRequestSlots, and then until all that was submitted below it has been proposed: an
-  // older node's copy of a request has no slot, and must not follow a copy with it in the log.
-  // What waits or is given back keeps its slot.
+  // The level at which the next entries will be applied.
   void SetLevel(FeatureLevel level) { level_ = level; }
   FeatureLevel level() const { return level_; }
-  bool knows_request_slots() const { return level_ >= kLevelOfRequestSlots; }
   void SetBulkTerms(const BulkTerms& terms) { terms_ = terms; }
   const BulkTerms& bulk_terms() const { return terms_; }
   // The size of the last bulk entry or split command that was proposed.
@@ -157,9 +150,6 @@ class Proposer {
   void FillWithSmall();
   // False if the scheduler gave only small commands.
   bool FillFromScheduler();
-  bool LogsRequestSlots() const { return knows_request_slots() && predating_slots_ == 0; }
-  // The command without its RequestSlot. Empty if the command is logged as it is.
-  std::string SlotlessCopyOf(const std::string& command) const;
   void Add(Submission&& submission);
   void ForgetReserves(const InFlight& entry);
   bool IsFull(size_t next_bytes) const;
@@ -182,8 +172,6 @@ class Proposer {
   bool bulk_was_passed_ = false;
   size_t last_bulk_bytes_ = 0;
   FeatureLevel level_ = kFirstLevel;
-  size_t predating_slots_ = 0;  // the submissions here that have `predates_slots`
-  std::string slotless_split_;  // SlotlessCopyOf the command whose parts are being proposed
 
   // Of the entry being built.
   std::vector<std::string> commands_;

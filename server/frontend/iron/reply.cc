@@ -74,13 +74,6 @@ HttpResponse FailureReply(const Failure& failure) {
   if (failure.answer == &AnswerFor(OutcomeCode::kReserved)) {
     return TextReply(400, kReservationRequired);
   }
-  // A leader of an older version calls a command invalid if it cannot read it.
-  if (failure.answer == &AnswerFor(Trouble::kInvalidField) &&
-      failure.message.starts_with("a forwarded command: it needs feature level")) {
-    return TextReply(AnswerFor(Trouble::kNeedsUpgrade).http,
-                     "This needs feature level 6, and the leader runs an older version; nothing "
-                     "was done. Upgrade all nodes, then run holdfast cluster upgrade");
-  }
   HttpResponse response = TextReply(failure.answer->http, TextOfFailure(failure));
   if (response.status == 401) response.headers.emplace_back("WWW-Authenticate: OAuth");
   if (failure.retry_after > absl::ZeroDuration()) {

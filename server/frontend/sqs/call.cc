@@ -72,11 +72,6 @@ void Call::Serve() {
     Refuse(*error);
     return;
   }
-  if (!options.has_level()) {
-    return Fail(ErrorCode::kUnsupportedOperation,
-                "The SQS port needs feature level 6; nothing was done. Upgrade all nodes, then run "
-                "holdfast cluster upgrade.");
-  }
   if (!ReadAction()) return;
   if (login_ != nullptr && action_->rule.Has(auth::kMayWait)) {
     watch_ = options.gatekeeper->WatchLogin(login_, action_->rule.action,

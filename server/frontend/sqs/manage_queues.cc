@@ -50,8 +50,7 @@ uint32_t EditedFields(const QueueOptions& before, const QueueOptions& after) {
 }
 
 AttributeRules RulesOf(const ApiOptions& options) {
-  return {.level = options.level(),
-          .delay_seconds_max = options.delay_seconds_max,
+  return {.delay_seconds_max = options.delay_seconds_max,
           .stores_unenforced = options.stores_unenforced};
 }
 
@@ -103,7 +102,7 @@ class Editing : public std::enable_shared_from_this<Editing> {
     auto error = ApplyAttributes(edit_.attributes, rules_, &draft_);
     if (!error && !edit_.added_tags.empty()) error = AddTags(edit_.added_tags, &draft_);
     if (error) return call_->Fail(*error);
-    if (rules_.level >= kLevelOfRetiming) PlanRetiming(existing);
+    PlanRetiming(existing);
     CheckDraft(existing.options);
   }
 

@@ -140,11 +140,9 @@ std::optional<Error> ApplyRedrivePolicy(std::string_view json, QueueRecord* queu
   return std::nullopt;
 }
 
-void ApplyVisibilityTimeout(int64_t seconds, FeatureLevel level, QueueOptions* options) {
+void ApplyVisibilityTimeout(int64_t seconds, QueueOptions* options) {
   PutVisibilityLabel(std::nullopt, options);
-  if (level < kLevelOfSharedSettings) {
-    if (seconds == kVisibilitySecondsPreset && VisibilitySecondsOf(*options) == seconds) return;
-  } else if (seconds != 0 && seconds != VisibilitySecondsOfLease(options->default_lease)) {
+  if (seconds != 0 && seconds != VisibilitySecondsOfLease(options->default_lease)) {
     // A client that writes back what it has read keeps a lease of 1.5 s or of a day.
     options->default_lease = LogDuration::Seconds(seconds);
   }
@@ -157,10 +155,7 @@ std::optional<Error> CheckQueueDelay(int64_t seconds, const AttributeRules& rule
                             absl::StrCat("It must be at most ", rules.delay_seconds_max,
                                          ". The node's flag --sqs-max-delay sets this limit"));
   }
-  if (seconds <= kSendDelaySecondsMax || rules.level >= kLevelOfSharedSettings) return std::nullopt;
-  return InvalidAttribute(
-      "DelaySeconds",
-      "A queue's delay above 900 needs feature level 7. Run holdfast cluster upgrade");
+  return std::nullopt;
 }
 
 std::optional<Error> ApplyAttribute(const QueueAttribute& row, std::string_view given,
@@ -178,7 +173,7 @@ std::optional<Error> ApplyAttribute(const QueueAttribute& row, std::string_view 
     if (auto error = CheckQueueDelay(number, rules)) return error;
   }
   if (row.home == AttributeHome::kLease) {
-    ApplyVisibilityTimeout(number, rules.level, &queue->options);
+    ApplyVisibilityTimeout(number, &queue->options);
     return std::nullopt;
   }
   if (row.home == AttributeHome::kRetention) {
@@ -266,7 +261,7 @@ std::optional<Error> DraftQueue(std::string_view name, const GivenAttributes& gi
     queue->options.group_runs = true;
     // This keeps the order when a worker of another protocol retries with a delay.
     queue->options.group_failure = GroupFailure::kWait;
-  } else if (rules.level >= kLevelOfSharedSettings) {
+  } else {
     // As in SQS, neither a failing message nor a noisy tenant holds up the others.
     queue->options.back_after_attempts = 3;
     queue->options.group_balance = 30;  // the fewest messages in flight of a noisy tenant on SQS

@@ -36,10 +36,6 @@ inline constexpr int64_t kLongDelaySecondsMax = kSqsDelaySecondsMax;
 inline constexpr int64_t kPollSecondsMax = 20;
 inline constexpr size_t kMessageBytesMax = 1 << 20;
 
-// From this level on, no node of version 0.2 can serve the cluster. Such a node would ignore a
-// queue's long delay, and would not update a lease together with the visibility timeout.
-inline constexpr FeatureLevel kLevelOfSharedSettings(7);
-
 // The attributes that sends and receives depend on.
 struct QueueSettings {
   QueueRevision revision = {};
@@ -61,9 +57,8 @@ struct QueueContext {
   bool shows_unenforced = false;
 };
 
-// What the cluster and the node allow a client to set.
+// What the node allows a client to set.
 struct AttributeRules {
-  FeatureLevel level = kNewestLevel;
   int64_t delay_seconds_max = kSendDelaySecondsMax;
   bool stores_unenforced = false;
 };

@@ -3,8 +3,7 @@
 // A queue's name tells its type, so these need no settings. They read the queue only if they find
 // none of their jobs, because it may be missing.
 //
-// In a standard queue, a delete whose handle is not the latest takes a second command. So the usual
-// delete is the same at each feature level.
+// In a standard queue, a delete whose handle is not the latest takes a second command.
 
 #include <algorithm>
 #include <cstddef>
@@ -137,10 +136,7 @@ class Settling : public std::enable_shared_from_this<Settling> {
                           .rule = rule_};
   }
 
-  bool MayUseEarlierHandle() const {
-    return deletes_ && rule_ == LeaseRule::kLatest &&
-           call_->environment().options.level() >= kLevelOfIssuedTokens;
-  }
+  bool MayUseEarlierHandle() const { return deletes_ && rule_ == LeaseRule::kLatest; }
 
   void Take(const Outcome& outcome) {
     size_t place = 0;

@@ -45,10 +45,6 @@ struct ApiOptions {
   // Whether the request's Host is a name of this node.
   std::function<bool(const HttpRequest&)> is_own_host = [](const HttpRequest&) { return true; };
   std::function<bool()> is_draining = [] { return false; };
-  // Whether the cluster has feature level 6.
-  std::function<bool()> has_level = [] { return true; };
-  // The cluster's feature level. Below the newest one, each call takes a lock.
-  std::function<FeatureLevel()> level = [] { return kNewestLevel; };
   MoveTasks* move_tasks = nullptr;
   WorkerRegistry* workers = nullptr;  // nullptr: polls are not noted
 };

@@ -54,12 +54,11 @@ grpc::Status BasicDeadlineStatus() {
 
 grpc::Status CheckBasicLevel(const CallEnvironment& environment, const BasicSubscription& call) {
   const bool needs_takeover = call.is_stopping && !call.leases.empty();
-  const FeatureLevel needed = needs_takeover ? kLevelOfTakeovers : kLevelOfSlots;
-  if (environment.Has(needed)) return grpc::Status::OK;
-  return BasicStatusOf(absl::UnimplementedError(absl::StrCat(
-      needs_takeover ? "A stopping call" : "A worker of the basic API", " needs feature level ",
-      needed.value(), ", but the cluster has ", environment.level->load(), ". Once all nodes run ",
-      needs_takeover ? "0.6.0" : "0.5.0", " or later, run: holdfast cluster upgrade")));
+  if (!needs_takeover || environment.Has(kLevelOfTakeovers)) return grpc::Status::OK;
+  return BasicStatusOf(absl::UnimplementedError(
+      absl::StrCat("A stopping call needs feature level ", kLevelOfTakeovers.value(),
+                   ", but the cluster has ", environment.level->load(),
+                   ". Once all nodes run 0.6.0 or later, run: holdfast cluster upgrade")));
 }
 
 MonotonicTime EndBeforeDeadline(const rpc::Call& call) {

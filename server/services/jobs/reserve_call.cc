@@ -149,8 +149,8 @@ absl::Status ReserveCall::TellGrants(ExecuteResult* result) {
     bytes += result->payloads[count].bytes.size();
     if (count > 0 && bytes > kPayloadBytesMax) break;
     v1::Job* const job = response_->add_jobs();
-    grants[count].allows_waits = knows_waits_ && environment_.AllowsWaits();
-    grants[count].allows_unread_rows = knows_waits_ && environment_.AllowsUnreadRows();
+    grants[count].allows_waits = knows_waits_;
+    grants[count].allows_unread_rows = knows_waits_;
     status = FillGrant(grants[count], result->payloads[count], result->TimeOf(count), shift, job);
     if (notes_start_) FillStartTimes(grants[count].job, shift, job);
   }

@@ -44,8 +44,6 @@ struct CallEnvironment {
   // HoldfastService sets this for its calls.
   FollowUpTargets* follow_ups = nullptr;
 
-  bool AllowsWaits() const { return level == nullptr || *level >= kLevelOfWaits.value(); }
-  bool AllowsUnreadRows() const { return level == nullptr || *level >= kLevelOfSuccessors.value(); }
   bool Has(FeatureLevel wanted) const { return level == nullptr || *level >= wanted.value(); }
 };
 

@@ -38,9 +38,6 @@ struct QueueUpdateCall {
   CallWarnings warnings = {};
   std::optional<QueueRevision> basis = std::nullopt;  // the write depends on it
   int conflicts = 0;
-  bool adds_first_label = false;  // the command in flight does, although the client did not ask
-  bool changes_delay = false;     // the command in flight does
-  bool may_change_delay = true;   // false once the cluster's level has proved too low
 
   void Begin() const {
     Command given;
@@ -68,8 +65,7 @@ struct QueueUpdateCall {
   // A FIFO queue's new delay must reach its delayed messages, or new ones could overtake them.
   std::optional<DelayChange> DelayChangeOf(const QueueOptions& before,
                                            const QueueOptions& after) const {
-    if (!may_change_delay || !SetsFifoLabels() || !before.group_runs || !after.group_runs)
-      return std::nullopt;
+    if (!SetsFifoLabels() || !before.group_runs || !after.group_runs) return std::nullopt;
     const DelayChange change = {.before = LogDuration::Seconds(SqsDelaySecondsOf(before)),
                                 .after = LogDuration::Seconds(SqsDelaySecondsOf(after))};
     return change.before == change.after ? std::nullopt : std::optional(change);
@@ -124,7 +120,6 @@ struct QueueUpdateCall {
         found.queues.empty() ? QueueOptions() : found.queues.front().options;
     ConfigureQueueCommand command =
         WithCondition(found.queues.empty() ? QueueRevision() : RevisionOf(found.queues.front()));
-    // The mask "*" must also work below the feature level of conditions.
     bool depends_on_labels = false;
     if (SetsLabels()) {
       v1::Queue stored;
@@ -151,10 +146,7 @@ struct QueueUpdateCall {
     } else if (!depends_on_labels && !command.delay_change.has_value()) {
       return WriteAsGiven();
     }
-    QueueUpdateCall next = *this;
-    next.adds_first_label = given.empty();
-    next.changes_delay = command.delay_change.has_value();
-    next.Write({.request = {}, .body = command});
+    Write({.request = {}, .body = command});
   }
 
   void Write(const Command& command) const {
@@ -164,12 +156,6 @@ struct QueueUpdateCall {
   }
 
   void Written(const ExecuteResult& result) {
-    // Below level 7, a leader refuses the change of the delay. One of version 0.2 cannot decode it.
-    if (std::exchange(changes_delay, false) &&
-        (absl::IsUnimplemented(result.status) || absl::IsInvalidArgument(result.status))) {
-      may_change_delay = false;
-      return Begin();
-    }
     const OutcomeCode code = result.outcome.code;
     if (result.status.ok() && request->expected_revision() == 0 &&
         (code == OutcomeCode::kQueueChanged || code == OutcomeCode::kRecordChanged)) {
@@ -177,9 +163,6 @@ struct QueueUpdateCall {
       return call->Finish(
           FailureOf(absl::UnavailableError("The queue kept changing; nothing was done.")).ToGrpc());
     }
-    // A cluster whose level has no labels has no SQS clients either.
-    if (std::exchange(adds_first_label, false) && absl::IsUnimplemented(result.status))
-      return WriteAsGiven();
     if (const auto failure = WholeFailure(result, 0)) return call->Finish(failure->ToGrpc());
     engine->Ask(QueueQuery{request->queue().name()},
                 [next = *this](const QueueResult& found) { next.Finish(found); });

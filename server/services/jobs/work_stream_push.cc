@@ -73,10 +73,10 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
   }
   const ReserveId id =
       environment_.engine->Reserve(std::move(request), [this, number](ExecuteResult&& result) {
-        if (knows_waits_ && environment_.AllowsWaits()) {
+        if (knows_waits_) {
           for (Grant& grant : result.outcome.grants) {
             grant.allows_waits = true;
-            grant.allows_unread_rows = environment_.AllowsUnreadRows();
+            grant.allows_unread_rows = true;
           }
         }
         if (!HasStepsToSend(result)) return Reserved(number, std::move(result), {});

@@ -178,8 +178,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   shards_ = std::max(environment_.engine->Info().shards, 1u);
   at_close_ = message.on_disconnect() == v1::ON_DISCONNECT_RELEASE ? LeasesAtClose::kRelease
                                                                    : LeasesAtClose::kExpire;
-  const bool reports = message.reports_leases() && at_close_ == LeasesAtClose::kExpire &&
-                       environment_.Has(kLevelOfReports);
+  const bool reports = message.reports_leases() && at_close_ == LeasesAtClose::kExpire;
   std::string secret = reports ? NewStreamSecret() : "";
   holder_ = environment_.engine->OpenHolder(
       at_close_, [this](const EndedLease& lease) { LeaseEnded(lease); },

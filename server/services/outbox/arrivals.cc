@@ -83,7 +83,7 @@ MoveCommand::Move MoveOfJob(const JobView& view, std::string_view target) {
 absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& lane,
                                               std::string_view payload, LogTime now,
                                               const std::optional<EarlierPushes>& pushes,
-                                              FeatureLevel level) {
+                                              QueueTtl queue_ttl) {
   if (entry.travel == Travel::kFollowUp) return EncodeArrivingFollowUp(entry, payload, now);
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   ASSIGN_OR_RETURN(Provenance provenance, ProvenanceIn(view));
@@ -111,7 +111,7 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& entry, const LaneEnds& 
     if (is_home || (!has_turned_back && moved.is_renewed())) provenance.origin.reset();
   }
   const bool brings_ttl = spec.ttl != LogDuration() && spec.ttl != LogDuration::Max();
-  const bool inherits_ttl = brings_ttl && level >= kLevelOfPushReceipts &&
+  const bool inherits_ttl = brings_ttl && queue_ttl == QueueTtl::kStaysInherited &&
                             (!entry.has_own_ttl || HasInheritedTtlMark(payload));
   return AddressWith(provenance, lane.target, spec, view, inherits_ttl);
 }

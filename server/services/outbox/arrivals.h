@@ -14,7 +14,6 @@
 #include "base/types.h"
 #include "queue/model/batch_record.h"
 #include "queue/model/command.h"
-#include "queue/model/feature_level.h"
 #include "queue/model/job.h"
 #include "queue/tables/outbox.h"
 #include "server/engine/engine.h"
@@ -30,11 +29,15 @@ struct EarlierPushes {
   std::string_view statuses = {};  // encoded. Empty: no response was logged
 };
 
+// Whether the arriving job remembers that its ttl came from a queue (inherited_ttl.h).
+enum class QueueTtl : uint8_t { kBecomesOwn, kStaysInherited };
+
 // The bytes of the AddressedJob that an outbox entry becomes if it arrives at `now`, a log time of
 // its own shard. `payload` is the outbox entry's. DataLoss if that is malformed.
 absl::StatusOr<std::string> EncodeArrivingJob(
     const Job& entry, const LaneEnds& lane, std::string_view payload, LogTime now,
-    const std::optional<EarlierPushes>& pushes = std::nullopt, FeatureLevel level = kFirstLevel);
+    const std::optional<EarlierPushes>& pushes = std::nullopt,
+    QueueTtl queue_ttl = QueueTtl::kBecomesOwn);
 
 // The step that tells a parent of its child's end. DataLoss if the payload names no step.
 // REQUIRES: the view is of an outbox entry with Travel::kResult, with its payload, note and newest

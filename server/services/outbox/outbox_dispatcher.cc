@@ -18,7 +18,6 @@
 #include "base/mutant.h"
 #include "base/status_macros.h"
 #include "queue/model/caps.h"
-#include "queue/model/feature_level.h"
 #include "queue/model/job_views.h"
 #include "queue/model/workflow.h"
 #include "queue/tables/batch_table.h"
@@ -48,11 +47,10 @@ bool IsRejectedAsFull(OutcomeCode code) {
   return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
 }
 
-// `level`: that of the source, which the target has too except for a moment during an upgrade.
-bool MayEnter(const QueueRecord& target, uint64_t payload_bytes, FeatureLevel level) {
+bool MayEnter(const QueueRecord& target, uint64_t payload_bytes) {
   if (!HasRoomForJob(target) || MutantIs(Mutant::kDispatcherMissesRoom)) return false;
   if (!IsOversized(target, payload_bytes)) return HasRoomForBytes(target, payload_bytes);
-  return level >= kLevelOfDraining && HasRoomForOversized(target, payload_bytes);
+  return HasRoomForOversized(target, payload_bytes);
 }
 
 // Half-way to the limit for a single target queue, which is a quarter of the outbox.
@@ -86,7 +84,6 @@ bool KeepLanesOfWorkflows(std::deque<std::string>* lanes) {
 struct OutboxDispatcher::Transfer {
   uint64_t term = 0;
   uint64_t number = 0;  // the channel's next one when the transfer began
-  FeatureLevel level;
   std::string_view cluster_id;
   const Machine* machine = nullptr;
   std::deque<std::string> lanes;  // yet to be read
@@ -142,7 +139,6 @@ struct OutboxDispatcher::Transfer {
 
   std::optional<EarlierPushes> PushesOf(const LaneEnds& lane, const JobView& view) const {
     if (view.job.travel == Travel::kFollowUp) return std::nullopt;
-    if (machine->level() < kLevelOfPushReceipts) return std::nullopt;
     const std::string_view cluster =
         ClusterOfJob(machine->catalog().rows(), view.job.id, cluster_id);
     if (view.note.has_value() && !view.note->statuses.empty()) {
@@ -158,16 +154,15 @@ struct OutboxDispatcher::Transfer {
     const Job& outbox_entry = view->job;
     ASSIGN_OR_RETURN(std::string job,
                      EncodeArrivingJob(outbox_entry, lane, view->payload.bytes, now,
-                                       PushesOf(lane, *view), machine->level()));
+                                       PushesOf(lane, *view), QueueTtl::kStaysInherited));
     ASSIGN_OR_RETURN(arrival->job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
     arrival->batch = outbox_entry.part_of.batch();
     arrival->depth = outbox_entry.kin.depth;
     arrival->awaits_descendants = outbox_entry.flow.awaits_descendants != 0;
     arrival->is_letter = outbox_entry.travel == Travel::kLetter;
     if (outbox_entry.needs_target) arrival->existence = Existence::kRequire;
-    arrival->is_retry = level >= kLevelOfDraining && outbox_entry.travel == Travel::kMove &&
-                        outbox_entry.reserves > 0 && arrival->job.spec.delay > LogDuration() &&
-                        !arrival->job.spec.group.empty();
+    arrival->is_retry = outbox_entry.travel == Travel::kMove && outbox_entry.reserves > 0 &&
+                        arrival->job.spec.delay > LogDuration() && !arrival->job.spec.group.empty();
     if (arrival->is_letter) arrival->failures = std::move(view->failures);
     return absl::OkStatus();
   }
@@ -287,7 +282,6 @@ void OutboxDispatcher::Begin(ShardId to, Channel* channel) {
   const auto transfer = std::make_shared<Transfer>();
   transfer->term = terms_;
   transfer->number = number;
-  transfer->level = host_->machine().level();
   transfer->cluster_id = cluster_id_;
   transfer->machine = &host_->machine();
   transfer->passes_fence = passes_fence;
@@ -342,8 +336,7 @@ void OutboxDispatcher::ReadLaneIfRoom(const TransferPtr& transfer, const JobList
   const std::string target(EndsOfLane(query.queue).target);
   const auto judge = [=, this](const TransferPtr& own, const QueueResult& found) {
     if (!found.status.ok()) return End(*own, /*has_failed=*/true);
-    if (found.queues.empty() ||
-        MayEnter(found.queues.front(), payload_bytes, host_->machine().level())) {
+    if (found.queues.empty() || MayEnter(found.queues.front(), payload_bytes)) {
       return ReadLane(own, query);
     }
     Channel& channel = channels_[own->command.to];
@@ -384,8 +377,7 @@ void OutboxDispatcher::ReadLane(const TransferPtr& transfer, const JobListQuery&
       whole.after = {};
       return ReadLane(own, whole);
     }
-    if (host_->machine().level() < kLevelOfWaits ||
-        std::ranges::none_of(page.jobs, MayCarrySteps, &JobView::job)) {
+    if (std::ranges::none_of(page.jobs, MayCarrySteps, &JobView::job)) {
       return pack(std::move(page), {});
     }
     ReadCarriedSteps(engine_, loop_, std::move(page), pack);

@@ -105,7 +105,6 @@ void CopyOrder::PassTurn(GroupId group, const Scene& scene, Line* line, Turns* t
       ++line->waiting;
     } else {
       chain.push_back(job.shared_from_this());
-      is_taken = scene.machine->level() < kLevelOfPushChains;
     }
   }
   if (!chain.empty()) turns->chains.push_back(std::move(chain));

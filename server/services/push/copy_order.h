@@ -10,9 +10,9 @@
 //   reserved by another holder,     goes back with a hold on the group
 //   or delayed by an expired lease
 //
-// From kLevelOfPushChains on, the jobs that wait behind it get their turns with it, as a *chain*.
-// Each entry of a chain succeeds only after the one before it (SettlePushCommand::next), so they
-// can share a commit. If one is rejected, the later jobs go back.
+// The jobs that wait behind it get their turns with it, as a *chain*. Each entry of a chain
+// succeeds only after the one before it (SettlePushCommand::next), so they can share a commit. If
+// one is rejected, the later jobs go back.
 //
 // A job that finds no room also goes back with a hold. A job that owes a copy is never put aside,
 // and has no note unless its copies need several commands. So a new leader can tell all this from

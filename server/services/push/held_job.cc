@@ -342,10 +342,8 @@ std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report
     entry.step = PushStep::kNote;
     entry.delay = {};
   }
-  const bool must_count =
-      at.refund_frees_group && HasGroup(job_) && job_.reserves == 1 && entry.delay > LogDuration();
   entry.is_unsent =
-      EndsPushLease(entry.step) && requests_ == 0 && !must_count &&
+      EndsPushLease(entry.step) && requests_ == 0 &&
       std::ranges::count(statuses.subscribers, job_.token, &SubscriberStatus::token) == 0;
   // Only the first entry can continue a chain, because the next job must know of it.
   const LeaseRef next = std::exchange(turn_.next, {});

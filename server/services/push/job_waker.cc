@@ -20,7 +20,6 @@ constexpr uint32_t kWakePassesMax = 60;
 constexpr int64_t kWakePassEveryMicros = 1'000'000;
 constexpr LogDuration kWakeGainMin = LogDuration::Seconds(1);
 constexpr LogDuration kWakeDelay = LogDuration::Micros(1);  // 0 would leave the job as it is
-constexpr LogDuration kWakeLease = LogDuration::Seconds(60);
 
 // True if a pusher has delayed the job, for longer than a subscriber's retry delay requires.
 bool IsPutAside(const JobView& view, LogTime now) {
@@ -49,14 +48,13 @@ bool WaitsForFormerSubscriber(const JobView& view, const PushSettings& settings,
 
 JobWaker::JobWaker(Parts parts) : parts_(std::move(parts)) {}
 
-void JobWaker::Start(Holder holder, std::shared_ptr<const PushSettings> settings) {
-  Start(holder);
+void JobWaker::Start(std::shared_ptr<const PushSettings> settings) {
+  Start();
   remaining_ = std::move(settings);
 }
 
-void JobWaker::Start(Holder holder) {
+void JobWaker::Start() {
   if (!is_active()) remaining_ = nullptr;
-  holder_ = holder;
   passes_left_ = kWakePassesMax;
   is_restart_due_ = true;
   next_micros_ = 0;
@@ -97,7 +95,7 @@ void JobWaker::OnPage(const JobListResult& page) {
     const bool is_freed =
         remaining_ != nullptr && WaitsForFormerSubscriber(view, *remaining_, page.now);
     if (state_ == JobState::kDelayed) {
-      if (is_freed || IsPutAside(view, page.now)) Wake(view);
+      if (is_freed || IsPutAside(view, page.now)) LogStep(view, PushStep::kNote, kWakeDelay);
     } else if (is_freed && AsReserved(view.job).awaits_ack()) {
       // The other subscribers keep their time to acknowledge, because that is in their statuses.
       LogStep(view, PushStep::kRetry, LogDuration());
@@ -124,20 +122,6 @@ void JobWaker::LogStep(const JobView& view, PushStep step, LogDuration delay) {
                                                     .delay = delay,
                                                     .statuses = statuses}},
                          parts_.calls->Await(std::move(settled)), kNoClient);
-}
-
-void JobWaker::Wake(const JobView& view) {
-  if (level_ >= kLevelOfPushWakes) return LogStep(view, PushStep::kNote, kWakeDelay);
-  auto reserved = [this](const ExecuteResult& result) {
-    --open_calls_;
-    has_missed_ |= result.outcome.grants.empty();
-    for (const Grant& grant : result.outcome.grants) parts_.intake->GiveBack(grant.job);
-  };
-  ++open_calls_;
-  parts_.engine->Execute(
-      {.request = {},
-       .body = ReserveJobCommand{.job = view.job.id, .holder = holder_, .lease = kWakeLease}},
-      parts_.calls->Await(std::move(reserved)), kNoClient);
 }
 
 }  // namespace holdfast

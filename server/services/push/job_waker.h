@@ -1,12 +1,12 @@
 // Makes the jobs of a push queue ready that were put aside for a subscriber which took none, or
 // that wait for a subscriber which has left.
 //
-// It ends each delay with a note, because a kick would renew the attempts. Below level 8, it
-// reserves the job by its id and gives it back. The job's statuses stay, so no retry comes early.
+// It ends each delay with a note, because a kick would renew the attempts. The job's statuses stay,
+// so no retry comes early.
 //
 // Bounds: one page at a time, of the jobs that are due within the longest hold. After a subscriber
-// has left, it reads all delayed and reserved jobs. While a rate or a limit rejects reserves, it
-// makes a pass each second, for a minute.
+// has left, it reads all delayed and reserved jobs. While its calls fail, it makes a pass each
+// second, for a minute.
 // Thread-safety: loop-bound with its shard. Ownership: Parts outlive it, and it outlives its calls.
 
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_JOB_WAKER_H_
@@ -20,12 +20,10 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "queue/model/command.h"
-#include "queue/model/feature_level.h"
 #include "queue/model/job.h"
 #include "server/engine/codec/push_codec.h"
 #include "server/engine/engine.h"
 #include "server/services/push/loop_calls.h"
-#include "server/services/push/push_intake.h"
 
 namespace holdfast {
 
@@ -35,18 +33,16 @@ class JobWaker {
     Executor* loop = nullptr;
     Engine* engine = nullptr;
     LoopCalls* calls = nullptr;
-    PushIntake* intake = nullptr;
     std::string queue = {};
   };
 
   explicit JobWaker(Parts parts);
 
   // Begins again with the first delayed job.
-  void Start(Holder holder);
+  void Start();
   // The same, and also wakes the jobs that wait for a subscriber which `settings` lack.
-  void Start(Holder holder, std::shared_ptr<const PushSettings> settings);
+  void Start(std::shared_ptr<const PushSettings> settings);
   void Stop() { passes_left_ = 0; }
-  void SetLevel(FeatureLevel level) { level_ = level; }
   // Makes the next call, if one is due.
   void Pump();
 
@@ -55,12 +51,9 @@ class JobWaker {
 
  private:
   void OnPage(const JobListResult& page);
-  void Wake(const JobView& view);
   void LogStep(const JobView& view, PushStep step, LogDuration delay);
 
   const Parts parts_;
-  Holder holder_;
-  FeatureLevel level_ = kFirstLevel;
   std::shared_ptr<const PushSettings> remaining_;  // nullptr: no subscriber has left
   uint32_t passes_left_ = 0;
   bool is_restart_due_ = false;

@@ -38,8 +38,6 @@ struct PushMoment {
   bool keeps_unmatched = false;  // see KeepsUnmatchedJobs
   bool is_paused = false;        // or on hold
   bool is_crowded = false;       // see HeldShares
-  // Below level 8, a group does not wait for a delayed job whose only hand-out was refunded.
-  bool refund_frees_group = false;
   uint64_t held_groups = 0;
   const Outbox* outbox = nullptr;  // valid until the next command. nullptr: unknown
 };

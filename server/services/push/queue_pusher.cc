@@ -112,11 +112,7 @@ QueuePusher::QueuePusher(Parts parts, const QueueRecord& queue)
              .board = parts_.board,
              .moment = [this] { return Moment(); },
              .is_stopped = std::bind_front(&QueuePusher::IsStopped, this)}),
-      waker_({.loop = loop_,
-              .engine = parts_.engine,
-              .calls = &calls_,
-              .intake = &intake_,
-              .queue = name_}) {}
+      waker_({.loop = loop_, .engine = parts_.engine, .calls = &calls_, .queue = name_}) {}
 
 // --- Settings.
 
@@ -152,7 +148,7 @@ void QueuePusher::Configure(const PushRow& push) {
     return std::ranges::count(route->settings->subscribers, old.name, &PushSubscriber::name) == 0;
   };
   if (route_ != nullptr && std::ranges::any_of(route_->settings->subscribers, has_left)) {
-    waker_.Start(holder_, route->settings);
+    waker_.Start(route->settings);
     jobs_.OutdateAll();
   }
   jobs_.CloseAll();
@@ -253,8 +249,6 @@ PushMoment QueuePusher::Moment() {
     if (queue->push != nullptr) moment_.keeps_unmatched = KeepsUnmatchedJobs(options);
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
-    moment_.refund_frees_group = options.group_failure != GroupFailure::kNext &&
-                                 parts_.host->machine().level() < kLevelOfPushWakes;
     moment_.held_groups = queue->groups->waiting[static_cast<size_t>(GroupWait::kHold)];
     moment_.outbox = &TravelQueries(parts_.host->machine()).outbox();
   }
@@ -305,7 +299,6 @@ void QueuePusher::Pump() {
     jobs_.Review();
   }
   FollowResume(at);
-  if (FindRecord() != nullptr) waker_.SetLevel(parts_.host->machine().level());
   waker_.Pump();
   PassTurns(at);
   for (size_t place = 0; place < route_->lines.size(); ++place) Dispatch(place, at);
@@ -355,7 +348,7 @@ void QueuePusher::FollowResume(const PushMoment& at) {
 
 void QueuePusher::WakeJobs() {
   if (MutantIs(Mutant::kResumeLeavesJobs)) return;
-  waker_.Start(holder_);
+  waker_.Start();
 }
 
 bool QueuePusher::AwaitsLastLeader(const QueueRecord& queue, const PushMoment& at) {

@@ -48,23 +48,6 @@ std::string WithPlacedStart(const std::string& bytes, const ScheduleRow& old, Lo
   return EncodeScheduleSpec(*spec);
 }
 
-// The engine's refusal does not say which part of the definition needs the higher level.
-void ExplainLevelRefusal(const ScheduleRow& row, Failure* failure) {
-  const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
-  if (!spec.ok()) return;
-  if (HasExtendedCron(*spec)) {
-    failure->message.insert(0, "timing.cron has L, W, # or a range that wraps around: ");
-  } else if (!spec->job.group.empty()) {
-    failure->message.insert(0, "job.group is set: ");
-  } else if (spec->start != LogDuration()) {
-    failure->message.insert(0, "timing.start_time is set: ");
-  } else if (spec->job.keep_seconds != 0) {
-    failure->message.insert(0, "job.keep_finished is set: ");
-  } else if (spec->job.max_delay != LogDuration()) {
-    failure->message.insert(0, "job.max_delay is set: ");
-  }
-}
-
 class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
  public:
   ScheduleEditor(Engine* engine, ScheduleEdit edit, ScheduleEditDone done)
@@ -111,9 +94,6 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
   void Finish(const ExecuteResult& result) {
     if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged) {
       edited_.failure = WholeFailure(result, 0);
-      if (edited_.failure.has_value() && absl::IsUnimplemented(result.status)) {
-        ExplainLevelRefusal(edited_.schedule.row, &*edited_.failure);
-      }
       return done_(edited_);
     }
     if (++conflicts_ < kScheduleConflictsMax) return Read();

@@ -75,6 +75,12 @@ bool ReadScheduleExtras(ByteReader* reader, ScheduleSpec* spec) {
          ReadScheduleSpan(reader, &spec->job.max_delay) && HasScheduleExtras(*spec);
 }
 
+bool HasExtendedCron(const ScheduleSpec& spec) {
+  if (spec.cron.empty()) return false;
+  const absl::StatusOr<Cron> cron = Cron::Parse(spec.cron);
+  return cron.ok() && cron->is_extended();
+}
+
 }  // namespace
 
 void PlaceScheduleStart(LogDuration shift, ScheduleSpec* spec) {
@@ -90,12 +96,6 @@ bool HasRoomForTickAttributes(const PayloadView& payload) {
     bytes += attribute.name.size() + attribute.value.size();
   }
   return payload.attributes.size() <= kScheduleAttributesMax && bytes <= kScheduleAttributeBytesMax;
-}
-
-bool HasExtendedCron(const ScheduleSpec& spec) {
-  if (spec.cron.empty()) return false;
-  const absl::StatusOr<Cron> cron = Cron::Parse(spec.cron);
-  return cron.ok() && cron->is_extended();
 }
 
 std::string EncodeScheduleSpec(const ScheduleSpec& spec) {

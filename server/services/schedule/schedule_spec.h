@@ -40,8 +40,6 @@ struct ScheduleSpec {
 };
 
 bool HasRoomForTickAttributes(const PayloadView& payload);
-// True if storing the definition needs feature level 6. See Cron::is_extended.
-bool HasExtendedCron(const ScheduleSpec& spec);
 
 // Sets `first_tick`. `shift` is WallShift::Now(). An interval ignores later steps of the wall
 // clock.

@@ -48,14 +48,6 @@ bool IsStandingStill(const QueueRecord& queue) {
          LiveJobsOf(queue) == queue.counts[static_cast<int>(JobState::kBuried)];
 }
 
-// An oversized job only waits once the allowance is used up, or below kLevelOfDraining, where even
-// an empty target rejects it. A follow-up's outbox entry is a little larger than the job itself.
-bool IsTooLarge(const LaneFacts& lane, const QueueRecord& target, uint64_t bytes) {
-  return IsOversized(target, bytes) &&
-         (!HasRoomForOversized(target, bytes) ||
-          (target.bytes == 0 && lane.view.waited > kLaneIsStuckAfter));
-}
-
 void DescribeFullTarget(const LaneFacts& lane, const QueueRecord& target, WaitCause* cause) {
   const QueueOptions& options = target.options;
   const uint64_t first_bytes = lane.first.value_or(Job()).payload_size_bytes;
@@ -75,7 +67,7 @@ void DescribeFullTarget(const LaneFacts& lane, const QueueRecord& target, WaitCa
   }
   if (!HasRoomForJob(target)) {
     cause->message = absl::StrCat(target.name, " is full at its max_jobs of ", options.max_jobs);
-  } else if (IsTooLarge(lane, target, first_bytes)) {
+  } else if (IsOversized(target, first_bytes) && !HasRoomForOversized(target, first_bytes)) {
     cause->kind = WaitKind::kTooLarge;
     cause->needs_action = true;
     cause->job = lane.first->id;

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
@@ -21,6 +20,7 @@ using field_codec::ReadFlags;
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kChainedVersion = 2;  // of requests only
 constexpr uint8_t kPlacedVersion = 3;
+// A leader of version 0.5.0 rejects a command with a request id unless kSlotKept is set.
 enum RequestFlag : uint8_t { kRepeated = 1, kSlotKept = 2 };
 // Of the longest identity that may be added to a command.
 constexpr size_t kIdentityBytesMax = 3 * field_codec::kVarintBytesMax;
@@ -96,14 +96,13 @@ bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
 
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
                                  const RequestIdentity& session, const ChainLink& link,
-                                 NodeId asker, ForwardedSlot slot) {
+                                 NodeId asker) {
   std::string bytes;
   bytes.reserve(2 + kLinkBytesMax + kIdentityBytesMax + command.size());
   const bool is_placed = asker != NodeId();
   const uint8_t unplaced_version = link.chain == 0 ? kVersion : kChainedVersion;
   PutFixed8(&bytes, is_placed ? kPlacedVersion : unplaced_version);
-  PutFixed8(&bytes, static_cast<uint8_t>((repeated ? kRepeated : 0) |
-                                         (slot == ForwardedSlot::kKept ? kSlotKept : 0)));
+  PutFixed8(&bytes, static_cast<uint8_t>((repeated ? kRepeated : 0) | kSlotKept));
   if (is_placed) Put(&bytes, asker);
   if (is_placed || link.chain != 0) {
     Put(&bytes, link.sender);
@@ -132,26 +131,10 @@ absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes) {
     return absl::DataLossError(
         absl::StrCat("a forwarded request of ", bytes.size(), " bytes is not of version 1 to 3"));
   }
-  return ForwardRequest{
-      .repeated = (flags & kRepeated) != 0,
-      .command = bytes.substr(bytes.size() - in.remaining()),
-      .link = link,
-      .asker = asker,
-      .slot = (flags & kSlotKept) != 0 ? ForwardedSlot::kKept : ForwardedSlot::kMayBeLost};
-}
-
-// Those nodes are released, so their words never change.
-bool IsRefusalOfFormat(const absl::Status& status) {
-  return absl::IsInvalidArgument(status) &&
-         absl::StartsWith(status.message(), "a forwarded request of ");
-}
-
-bool IsRefusalOfChains(const absl::Status& status) {
-  return IsRefusalOfFormat(status) && absl::EndsWith(status.message(), "is not of version 1");
-}
-
-absl::Status LeaderIsNewerError() {
-  return absl::UnavailableError("the request was made for an older leader");
+  return ForwardRequest{.repeated = (flags & kRepeated) != 0,
+                        .command = bytes.substr(bytes.size() - in.remaining()),
+                        .link = link,
+                        .asker = asker};
 }
 
 std::string EncodeForwardReply(const ExecuteResult& result, const ShardFacts& facts) {

@@ -28,10 +28,6 @@ struct ChainLink {
   uint64_t position = 0;  // in the chain, from 0 on
 };
 
-// Whether the command still has the RequestSlot that its client gave it, if any. A node that knows
-// no slots cannot read a request that says kKept.
-enum class ForwardedSlot : uint8_t { kMayBeLost, kKept };
-
 struct ForwardRequest {
   // It may have been executed before, under the same identity.
   bool repeated = false;
@@ -40,7 +36,6 @@ struct ForwardRequest {
   // Set in a placed cluster: the reply is to have ShardFacts for this node. Then the command may be
   // empty, to ask for nothing else.
   NodeId asker = {};
-  ForwardedSlot slot = ForwardedSlot::kMayBeLost;
 };
 
 // What a replica would tell the asker, if it had one.
@@ -52,15 +47,9 @@ struct ShardFacts {
 // `session`: that of the sender; used if it has one and the command no identity of its own.
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
                                  const RequestIdentity& session, const ChainLink& link = {},
-                                 NodeId asker = {}, ForwardedSlot slot = ForwardedSlot::kMayBeLost);
+                                 NodeId asker = {});
 // DataLoss if the bytes are not a request of a known version. The command is not looked at.
 absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes);
-// Whether this is how a node refuses a request whose version or flags it does not know.
-bool IsRefusalOfFormat(const absl::Status& status);
-// Whether such a refusal comes from a node that knows no chains.
-bool IsRefusalOfChains(const absl::Status& status);
-// How a leader refuses a request that was made for an older version, and may have lost its slot.
-absl::Status LeaderIsNewerError();
 
 // A status that no Engine answers (engine.h) is told as UNKNOWN. REQUIRES: as many payloads as
 // grants. Only a reply with facts carries `result.now`.

@@ -160,11 +160,6 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
         absl::StrCat("a forwarded command: ", decoded.status().message()))));
   }
   const Command& command = decoded->command;
-  // A copy without its slot would not find the answer to a copy with it.
-  if (request.slot == ForwardedSlot::kMayBeLost && command.request.has_digest() &&
-      shard_->proposer().knows_request_slots()) {
-    return std::move(done)(FailedResult(LeaderIsNewerError()));
-  }
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
   if (!AreWhole(*decoded)) {
     return std::move(done)(FailedResult(absl::InvalidArgumentError(

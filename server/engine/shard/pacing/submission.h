@@ -20,8 +20,7 @@ struct Submission {
   Admission::Permit permit;
   // Another node's: if it is certainly not executed it is answered so, and not given back.
   bool from_peer = false;
-  bool predates_slots = false;  // the proposer took it below kLevelOfRequestSlots
-  int64_t since_micros = 0;     // when a large command reached the shard; monotonic
+  int64_t since_micros = 0;  // when a large command reached the shard; monotonic
   // Its place among the commands of its source, which it keeps when it is given back. 0: none.
   uint64_t ticket = 0;
 };

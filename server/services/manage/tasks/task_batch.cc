@@ -213,14 +213,8 @@ Violation CheckTaskSpec(const manage::v1::TaskSpec& spec) {
   return violation;
 }
 
-std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
-                                manage::v1::Task* task) {
+std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) {
   manage::v1::TaskSpec& spec = *task->mutable_spec();
-  if (const char* const field = OutboxFieldOf(spec); field != nullptr && level < kLevelOfOutbox) {
-    return FailureOf(absl::UnimplementedError(absl::StrCat(
-        field, " needs feature level ", kLevelOfOutbox.value(), ", but the cluster has level ",
-        level.value(), ". When all nodes run the new version, run holdfast cluster upgrade")));
-  }
   JobListQuery last_job = {.queue = spec.queue(), .after = {}, .order = SetOrder::kDescending};
   if (auto violation = CheckState("spec.state", spec.state(), &last_job.state))
     return FailureOf(*violation);
@@ -236,16 +230,9 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
   const JobListResult newest = std::move(results[0]);
   if (spec.filter().bound().empty())
     spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(newest)));
-  FenceOlderVersions(spec.mutable_filter());
   if (spec.jobs_per_second() == 0) spec.set_jobs_per_second(kTaskRateDefault);
   TaskCursor cursor = {.end = newest.last};
-  if (spec.action() == manage::v1::TASK_ACTION_MOVE) {
-    if (level >= kLevelOfOutbox) {
-      cursor.stage = MoveStage::kSending;
-    } else {
-      task->set_warning(kCopyingMoveWarning);
-    }
-  }
+  if (spec.action() == manage::v1::TASK_ACTION_MOVE) cursor.stage = MoveStage::kSending;
   task->set_cursor(cursor.Text());
   task->set_total_jobs(spec.job_ids().empty() ? JobsOfQueueOrGroup(results[1], last_job.state)
                                               : static_cast<uint64_t>(spec.job_ids_size()));

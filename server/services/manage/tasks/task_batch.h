@@ -18,7 +18,6 @@
 
 #include "base/types.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
-#include "queue/model/feature_level.h"
 #include "server/api/failure.h"
 #include "server/services/calls/blocking_engine.h"
 
@@ -26,6 +25,7 @@ namespace holdfast {
 
 inline constexpr uint32_t kTaskRateDefault = 5000;  // jobs per second
 
+// An earlier version stored this text with such a task, so it must not change.
 inline constexpr char kCopyingMoveWarning[] =
     "The move began below feature level 6, so it copies each job and then deletes it. A crash, a "
     "worker or a delete between these steps can leave an extra copy, and a backup can miss jobs. "
@@ -33,9 +33,8 @@ inline constexpr char kCopyingMoveWarning[] =
 
 Violation CheckTaskSpec(const manage::v1::TaskSpec& spec);
 
-// Fixes the task's bound, rate, cursor and warning. `level`: the cluster's.
-// REQUIRES: its spec passed CheckTaskSpec.
-std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level, manage::v1::Task* task);
+// Fixes the task's bound, rate and cursor. REQUIRES: its spec passed CheckTaskSpec.
+std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task);
 
 // Whether jobs of the task may be on their way.
 bool SendsThroughOutbox(const manage::v1::Task& task);

@@ -89,7 +89,7 @@ std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::
   task->set_state(manage::v1::TASK_STATE_RUNNING);
   task->set_creator(caller.name().empty() ? peer : caller.name());
   FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
-  if (auto failure = PlanTask(engine_, membership_->Get()->level, task)) return failure;
+  if (auto failure = PlanTask(engine_, task)) return failure;
   if (auto failure = FindTaskWarnings(engine_, &letters_, caller, spec, warnings)) return failure;
   if (auto failure = warnings->Rejection()) return failure;
   const size_t share =

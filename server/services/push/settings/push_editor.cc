@@ -140,16 +140,6 @@ void NotePastUse(const QueueRecord& queue, QueueDraft* draft) {
                         std::ranges::any_of(queue.counts, [](uint64_t jobs) { return jobs > 0; });
 }
 
-// Returns whether there were any.
-bool ForgetSubscriberCreators(QueueDraft* draft) {
-  if (!draft->push.has_value()) return false;
-  bool had_any = false;
-  for (PushSubscriber& each : draft->push->subscribers) {
-    if (!std::exchange(each.creator, "").empty()) had_any = true;
-  }
-  return had_any;
-}
-
 class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
  public:
   using Edit = std::function<std::optional<Failure>(QueueDraft*)>;
@@ -191,7 +181,7 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
     if (const Violation violation = CheckDraft()) return End(FailureOf(*violation));
     if (draft_.push.has_value() &&
         EncodePushSettings(*draft_.push).size() > kPushSettingsBytesMax) {
-      ForgetSubscriberCreators(&draft_);
+      for (PushSubscriber& each : draft_.push->subscribers) each.creator.clear();
     }
     const bool creates = !found_.exists && draft_.creates;
     if (!creates && draft_.fields == 0 && !changes_push() && !has_own_condition()) {
@@ -232,11 +222,6 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
   }
 
   void Finish(const ExecuteResult& result) {
-    // Below kLevelOfSubscriberCreators, the leader rejects them or cannot decode the command.
-    if ((absl::IsUnimplemented(result.status) || absl::IsInvalidArgument(result.status)) &&
-        ForgetSubscriberCreators(&draft_)) {
-      return Write();
-    }
     const OutcomeCode code = result.status.ok() ? result.outcome.code : OutcomeCode::kOk;
     if (code != OutcomeCode::kRecordChanged && code != OutcomeCode::kQueueNotFound &&
         code != OutcomeCode::kQueueChanged) {

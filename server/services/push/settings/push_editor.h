@@ -71,7 +71,7 @@ struct QueueDraft {
 // Reads the queue, calls `edit`, checks the result, and stores it in one command. If the queue has
 // changed in between, it begins again, up to 200 times. Settings without a secret get a random one,
 // and subscribers get theirs as AssignSubscriberSecrets says.
-// Creators are left out if the feature level or the size of the settings does not allow them.
+// Creators are left out if the settings would be too large with them.
 // `edit` returns nullopt, or the reason to stop. `done` gets that or another failure, or else the
 // draft as it was stored.
 void EditQueue(Engine* engine, std::string queue, ClientKey client,
