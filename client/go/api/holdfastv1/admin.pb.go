@@ -190,7 +190,6 @@ type AddMemberRequest struct {
 	// True: it gets a copy of everything, but does not vote until PromoteMember.
 	Learner bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
 	// True: it is a standby, a learner in another region that can take over if this one is lost.
-	// Needs feature level 7. Also set `learner`, because an older node ignores this field.
 	Standby       bool `protobuf:"varint,4,opt,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -632,8 +631,7 @@ type ClusterView struct {
 	// Problems that need an operator, the most urgent first. For example: no quorum, since when, and
 	// which members cannot be reached; clocks that differ by more than 500 ms. Only from GetCluster.
 	Warnings []string `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// The level that every member supports, so the cluster may use it. 1 is the first release; 0: the
-	// node is older than this field, and the level is 1.
+	// The level that every member supports, so the cluster may use it.
 	FeatureLevel uint32 `protobuf:"varint,8,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	// How many nodes keep each shard. 0: all.
 	Replicas      uint32 `protobuf:"varint,9,opt,name=replicas,proto3" json:"replicas,omitempty"`
@@ -1057,19 +1055,16 @@ type NodeStatus struct {
 	DiskFreeBytes uint64 `protobuf:"varint,4,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
 	// Its copies of shards, ascending, without those that are starting.
 	Replicas []*ReplicaStatus `protobuf:"bytes,5,rep,name=replicas,proto3" json:"replicas,omitempty"`
-	// The highest feature level that its version supports. 0: it is older than this field, and
-	// supports 1.
+	// The highest feature level that its version supports.
 	FeatureLevelMax uint32 `protobuf:"varint,6,opt,name=feature_level_max,json=featureLevelMax,proto3" json:"feature_level_max,omitempty"`
 	// With less free space, the node counts as full and hands over its shards. New jobs are refused
-	// (RESOURCE_EXHAUSTED, reason DISK_FULL) unless a quorum has room. 0: its version is older than
-	// this field.
+	// (RESOURCE_EXHAUSTED, reason DISK_FULL) unless a quorum has room.
 	DiskReserveBytes uint64 `protobuf:"varint,7,opt,name=disk_reserve_bytes,json=diskReserveBytes,proto3" json:"disk_reserve_bytes,omitempty"`
 	// Sentences about its configuration, such as a plaintext listener or an expiring certificate.
 	Warnings []string `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The duration of its latest sync that took over a second. 0: none within the last minute.
 	SlowSyncMs uint64 `protobuf:"varint,9,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
-	// The release of the time zone rules that its schedules use, such as "2026f". Empty: its version
-	// is older than this field.
+	// The release of the time zone rules that its schedules use, such as "2026f".
 	TimeZoneRelease string `protobuf:"bytes,10,opt,name=time_zone_release,json=timeZoneRelease,proto3" json:"time_zone_release,omitempty"`
 	// Its zone. Empty: it has none.
 	Zone string `protobuf:"bytes,11,opt,name=zone,proto3" json:"zone,omitempty"`
@@ -1085,20 +1080,17 @@ type NodeStatus struct {
 	// Weak states that it has found, at most 8 of a kind.
 	// ClusterView.warnings repeats their messages.
 	Findings []*Finding `protobuf:"bytes,15,rep,name=findings,proto3" json:"findings,omitempty"`
-	// When the cluster's last complete backup began. Unset: the node knows of none, or its version is
-	// older than this field.
+	// When the cluster's last complete backup began. Unset: the node knows of none.
 	LastBackupTime *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=last_backup_time,json=lastBackupTime,proto3" json:"last_backup_time,omitempty"`
-	// True if its gRPC port rejects clients without credentials. False also if its version is older
-	// than this field.
+	// True if its gRPC port rejects clients without credentials.
 	RequiresTokens bool `protobuf:"varint,17,opt,name=requires_tokens,json=requiresTokens,proto3" json:"requires_tokens,omitempty"`
-	// True if its gRPC port rejects clients without TLS. False also if its version is older than this
-	// field.
+	// True if its gRPC port rejects clients without TLS.
 	RequiresTls bool `protobuf:"varint,18,opt,name=requires_tls,json=requiresTls,proto3" json:"requires_tls,omitempty"`
-	// An estimate of the free disk space that a failover to it needs. 0: it needs none, is not a
-	// standby, or its version is older than this field.
+	// An estimate of the free disk space that a failover to it needs. 0: it needs none, or is not a
+	// standby.
 	FailoverBytes uint64 `protobuf:"varint,19,opt,name=failover_bytes,json=failoverBytes,proto3" json:"failover_bytes,omitempty"`
 	// The command line that fails over to it, with the paths on its machine. Empty: it is not a
-	// standby, or its version is older than this field.
+	// standby.
 	FailoverCommand string `protobuf:"bytes,20,opt,name=failover_command,json=failoverCommand,proto3" json:"failover_command,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1371,7 +1363,7 @@ type ReplicaStatus struct {
 	// The standbys, as far as this shard is concerned. Empty unless it leads.
 	Standbys []*StandbyStatus `protobuf:"bytes,13,rep,name=standbys,proto3" json:"standbys,omitempty"`
 	// The voters and learners that are not up to date, so that commits would have to wait for them.
-	// Ascending. Empty unless it leads, and if its version is older than this field.
+	// Ascending. Empty unless it leads.
 	NodesBehind   []uint64 `protobuf:"varint,14,rep,packed,name=nodes_behind,json=nodesBehind,proto3" json:"nodes_behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1726,8 +1718,8 @@ type NodeInfo struct {
 	// not draining: grpc.health.v1 says SERVING. In a rolling restart, wait for it before you restart
 	// the next node.
 	Ready bool `protobuf:"varint,10,opt,name=ready,proto3" json:"ready,omitempty"`
-	// The cluster's feature level, as far as this node knows. 0: the node has version 0.5 or older,
-	// so the level is below 10.
+	// The cluster's feature level, as far as this node knows. 0: the node has version 0.5.0, so the
+	// level is below 10.
 	FeatureLevel  uint32 `protobuf:"varint,11,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

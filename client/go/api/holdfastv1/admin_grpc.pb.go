@@ -223,8 +223,8 @@ type ClusterClient interface {
 	// Options: permission=admin
 	PromoteMember(ctx context.Context, in *PromoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
 	// Makes a voter or a learner a standby. A voter first hands over the shards that it leads, and
-	// waits for promotions that are in progress. FAILED_PRECONDITION also: the cluster's feature
-	// level is below 7, or the node is a voter and the shards are placed.
+	// waits for promotions that are in progress. FAILED_PRECONDITION also: the node is a voter and
+	// the shards are placed.
 	// Idempotency: safe to repeat.
 	// Options: permission=admin
 	DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*ClusterView, error)
@@ -380,8 +380,8 @@ type ClusterServer interface {
 	// Options: permission=admin
 	PromoteMember(context.Context, *PromoteMemberRequest) (*ClusterView, error)
 	// Makes a voter or a learner a standby. A voter first hands over the shards that it leads, and
-	// waits for promotions that are in progress. FAILED_PRECONDITION also: the cluster's feature
-	// level is below 7, or the node is a voter and the shards are placed.
+	// waits for promotions that are in progress. FAILED_PRECONDITION also: the node is a voter and
+	// the shards are placed.
 	// Idempotency: safe to repeat.
 	// Options: permission=admin
 	DemoteMember(context.Context, *DemoteMemberRequest) (*ClusterView, error)

@@ -100,7 +100,7 @@ type EnqueueRequest struct {
 	// The batch that the jobs join. Unset: none.
 	Batch *BatchSpec `protobuf:"bytes,5,opt,name=batch,proto3" json:"batch,omitempty"`
 	// Makes `request_id` the name of a series of calls to this queue, and numbers this call. Set by
-	// the client. 0: no series. Requires feature level 6. A queue has at most 1000 series.
+	// the client. 0: no series. A queue has at most 1000 series.
 	//
 	// The server remembers only the highest number and its answer. A higher number is executed, the
 	// same number gets the remembered answer, and a lower one fails with OUTCOME_FORGOTTEN. A call
@@ -108,14 +108,13 @@ type EnqueueRequest struct {
 	// If the queue is full for one job, it refuses the later jobs of the call too. If only the job's
 	// group is full, it refuses the later jobs of that group.
 	RequestSequence uint64 `protobuf:"varint,6,opt,name=request_sequence,json=requestSequence,proto3" json:"request_sequence,omitempty"`
-	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false. Requires
-	// feature level 6.
+	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false.
 	MustExist bool `protobuf:"varint,7,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. The request_id
-	// does not remember this refusal. 0: no condition. Requires feature level 6.
+	// does not remember this refusal. 0: no condition.
 	ExpectedRevision uint64 `protobuf:"varint,8,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// True: `request_id` is SLOT/NUMBER, and releases the slot's earlier ids. Default: false. Not
-	// with `request_sequence`. Ignored below feature level 7, where each id is remembered.
+	// with `request_sequence`.
 	//
 	// SLOT is a random name, and NUMBER is decimal, from 1 on. A slot has one call at a time, and
 	// each new call has a higher number. For each method and queue, the shard remembers only the
@@ -414,11 +413,10 @@ type EnqueueStreamRequest struct {
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,5,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// The batch that the jobs join. Unset: none.
 	Batch *BatchSpec `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
-	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false. Requires
-	// feature level 6.
+	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false.
 	MustExist bool `protobuf:"varint,7,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. The request_id
-	// does not remember this refusal. 0: no condition. Requires feature level 6.
+	// does not remember this refusal. 0: no condition.
 	ExpectedRevision uint64 `protobuf:"varint,8,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,9,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
@@ -1300,8 +1298,8 @@ func (x *RerunJobRequest) GetRequestIdLifetime() *durationpb.Duration {
 // From RerunJob.
 type RerunJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the copy, which has the same body, attributes, group, priority, lease length and
-	// keep_finished. From feature level 7, it also keeps origin and ended_batch.
+	// The id of the copy, which has the same body, attributes, group, priority, lease length,
+	// keep_finished, origin and ended_batch.
 	JobId uint64 `protobuf:"varint,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Its queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`

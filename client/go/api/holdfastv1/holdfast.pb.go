@@ -269,10 +269,9 @@ type ReserveRequest struct {
 	Worker *WorkerIdentity `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`
 	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. Only with one
 	// queue. It is tested when the call begins, and when it would get a job. 0: no condition.
-	// Requires feature level 6.
 	ExpectedRevision uint64 `protobuf:"varint,9,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// True: the jobs remember when they were handed out, even without a record, and the answer has
-	// Job.first_start_time and Job.start_time. Default: false. Requires feature level 6.
+	// Job.first_start_time and Job.start_time. Default: false.
 	NoteStart bool `protobuf:"varint,10,opt,name=note_start,json=noteStart,proto3" json:"note_start,omitempty"`
 	// As in EnqueueRequest. Set it in a give_back as in its call. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,11,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
@@ -467,8 +466,7 @@ type KickRequest struct {
 	RequestId string `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,5,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	// True: also ends the sleeps of workflows, as any kick does below feature level 8. Default:
-	// false.
+	// True: also ends the sleeps of workflows. Default: false.
 	IncludeSleeping bool `protobuf:"varint,6,opt,name=include_sleeping,json=includeSleeping,proto3" json:"include_sleeping,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -640,8 +638,8 @@ type KickJobsRequest struct {
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,3,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// Only with one job: failed steps or calls that run again, although the handler has acted on
-	// their failure. "CALL/STEP" names a step of a failed child. "patched:NAME" forgets a patch.
-	// Any other name that has never failed is rejected. 0..100. Requires feature level 8.
+	// their failure. "CALL/STEP" names a step of a failed child. "patched:NAME" forgets a patch. Any
+	// other name that has never failed is rejected. 0..100.
 	Steps         []string `protobuf:"bytes,4,rep,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1319,8 +1317,8 @@ type DeleteJobsRequest struct {
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,4,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	// As JobSpec.keep_finished, for the jobs that this call deletes. A cluster below feature level 6
-	// deletes them and keeps no record. Unset or 0: as each job and its queue say.
+	// As JobSpec.keep_finished, for the jobs that this call deletes. Unset or 0: as each job and its
+	// queue say.
 	KeepFinished *durationpb.Duration `protobuf:"bytes,5,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
 	// Deletes the job that has this dedup key, in place of job_ids. The response has one result. The
 	// permission to enqueue to the queue is enough for this. A repeat with the same request_id gets
@@ -1475,13 +1473,13 @@ type PurgeQueueRequest struct {
 	// The queue's name. Required.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The states whose jobs to delete. Purged jobs leave no records. FINISHED removes the queue's
-	// records, and requires feature level 6. Empty: the other four. Duplicates are ignored.
+	// records. Empty: the other four. Duplicates are ignored.
 	States []JobState `protobuf:"varint,2,rep,packed,name=states,proto3,enum=holdfast.v1.JobState" json:"states,omitempty"`
 	// See the top of this file. Set by the client. Empty: none.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,4,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	// True: also ends all of the queue's dedup windows, in any state. Requires feature level 6.
+	// True: also ends all of the queue's dedup windows, in any state.
 	ForgetDedupKeys bool `protobuf:"varint,5,opt,name=forget_dedup_keys,json=forgetDedupKeys,proto3" json:"forget_dedup_keys,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1616,7 +1614,7 @@ type PauseQueueRequest struct {
 	Duration *durationpb.Duration `protobuf:"bytes,2,opt,name=duration,proto3" json:"duration,omitempty"`
 	// True: a missing queue is created, paused. False: the call fails with QUEUE_NOT_FOUND.
 	AllowMissing bool `protobuf:"varint,3,opt,name=allow_missing,json=allowMissing,proto3" json:"allow_missing,omitempty"`
-	// Why the queue is paused, for people. 0..255 bytes. Dropped below feature level 5.
+	// Why the queue is paused, for people. 0..255 bytes.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1886,12 +1884,11 @@ type UpdateQueueRequest struct {
 	// refused.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,2,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. A repeat of an
-	// update that succeeded fails, too. 0: no condition. Requires feature level 6.
+	// update that succeeded fails, too. 0: no condition.
 	ExpectedRevision uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// True: the queue's ttl after this call also applies to the jobs that it already has, counted
 	// from their enqueue, unless they have their own. A shorter ttl can expire them at once. Default:
-	// false, so only a longer ttl applies to them, from feature level 10. True requires feature
-	// level 7, and nodes of 0.4.0.
+	// false, so only a longer ttl applies to them, from feature level 10.
 	RetroactiveTtl bool `protobuf:"varint,4,opt,name=retroactive_ttl,json=retroactiveTtl,proto3" json:"retroactive_ttl,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -159,8 +159,7 @@ type HoldfastClient interface {
 	// Adds jobs from inside a database transaction. They are pending: stored, but not handed out
 	// until SettlePending releases them or their timeout ends. Until then they are DELAYED, hold no
 	// dedup key, block no group, do not expire, and cannot be kicked or moved. Their delay and ttl
-	// count from this call. Errors: as in Enqueue. Requires feature level 8; with UNIMPLEMENTED,
-	// nothing was added. Idempotency: with a request_id.
+	// count from this call. Errors: as in Enqueue. Idempotency: with a request_id.
 	// Options: permission=enqueue queue_field=queue
 	EnqueuePending(ctx context.Context, in *EnqueuePendingRequest, opts ...grpc.CallOption) (*EnqueuePendingResponse, error)
 	// Renews, releases or cancels pending jobs. A full queue or disk does not stop it. Item errors:
@@ -173,8 +172,7 @@ type HoldfastClient interface {
 	// that is the smallest id. Ids of different queues do not show which job came first. Across
 	// queues, the order is as exact as the nodes' clocks. Queues that do not exist, are paused, or
 	// have max_reserved jobs leased are skipped. If a queue's jobs have groups, its order holds
-	// within each group, and the groups of one priority take turns. From feature level 7, the queues
-	// then take turns too.
+	// within each group, and the groups of one priority take turns. The queues then take turns too.
 	//
 	// If no job is ready, the call waits for one, and returns OK without jobs when `wait` is over.
 	//
@@ -210,15 +208,15 @@ type HoldfastClient interface {
 	// Options: permission=work
 	Bury(ctx context.Context, in *BuryRequest, opts ...grpc.CallOption) (*BuryResponse, error)
 	// Ends a lease and enqueues up to 10000 follow-ups in any queues, all or nothing. Each of them
-	// arrives exactly once, shortly after the answer or when its queue has room. Requires feature
-	// level 6. Item errors: JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with
-	// OUTBOX_FULL (nothing done). Idempotency: with a request_id. Without one, a repeat returns an
-	// item error and enqueues nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
+	// arrives exactly once, shortly after the answer or when its queue has room. Item errors:
+	// JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with OUTBOX_FULL (nothing
+	// done). Idempotency: with a request_id. Without one, a repeat returns an item error and enqueues
+	// nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
 	// Options: permission=work
 	Complete(ctx context.Context, in *CompleteRequest, opts ...grpc.CallOption) (*CompleteResponse, error)
-	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Requires
-	// feature level 7. Item errors: JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a
-	// request_id. Without one, a repeat stores the steps again, and readers ignore the copies.
+	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Item errors:
+	// JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a request_id. Without one, a
+	// repeat stores the steps again, and readers ignore the copies.
 	// Options: permission=work
 	AddSteps(ctx context.Context, in *AddStepsRequest, opts ...grpc.CallOption) (*AddStepsResponse, error)
 	// Lists the steps of a job or of its record, oldest first. A stored step never changes. Needs the
@@ -226,16 +224,16 @@ type HoldfastClient interface {
 	// JOB_NOT_FOUND. Idempotency: a read.
 	// Options: permission=any read_only
 	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
-	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
-	// level 7. Waits up to 5 s for a child that is on its way to its queue. Further codes: NOT_FOUND
-	// with JOB_NOT_FOUND, also if a child has not arrived yet, and FAILED_PRECONDITION with
-	// JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
+	// Finishes a job as done without a lease, for example to answer an approval. Waits up to 5 s for
+	// a child that is on its way to its queue. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a
+	// child has not arrived yet, and FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a
+	// request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=work
 	FinishJob(ctx context.Context, in *FinishJobRequest, opts ...grpc.CallOption) (*FinishJobResponse, error)
-	// Appends a message to a job's steps, where it waits until the handler receives it. Requires
-	// feature level 8. Further codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with
-	// TOO_MANY_MESSAGES, and with or_enqueue those of Enqueue. Idempotency: with a request_id.
-	// Without one, a repeat is stored again, and the handler skips it if it has a message_id.
+	// Appends a message to a job's steps, where it waits until the handler receives it. Further
+	// codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with TOO_MANY_MESSAGES, and with
+	// or_enqueue those of Enqueue. Idempotency: with a request_id. Without one, a repeat is stored
+	// again, and the handler skips it if it has a message_id.
 	// Options: permission=enqueue
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
@@ -275,10 +273,9 @@ type HoldfastClient interface {
 	RerunJob(ctx context.Context, in *RerunJobRequest, opts ...grpc.CallOption) (*RerunJobResponse, error)
 	// Replaces a failed job by a changed copy that is ready, in one step: there are never two jobs or
 	// none. The job must be buried, be a dead letter, or wait for a retry, and be no part of a
-	// workflow. Also needs the permission to enqueue there. Requires feature level 8. Further codes:
-	// NOT_FOUND with JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED
-	// with QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns
-	// JOB_NOT_FOUND.
+	// workflow. Also needs the permission to enqueue there. Further codes: NOT_FOUND with
+	// JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED with
+	// QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=manage queue_field=queue
 	EditJob(ctx context.Context, in *EditJobRequest, opts ...grpc.CallOption) (*EditJobResponse, error)
 	// Deletes 1..1000 jobs by id, in any queue, without a lease. Item errors: JOB_NOT_FOUND,
@@ -332,9 +329,9 @@ type HoldfastClient interface {
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
 	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
-	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
-	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no
-	// queue. Idempotency: repeating is harmless.
+	// valid. Returns the group. Further codes: RESOURCE_EXHAUSTED with TOO_MANY_OVERRIDES or
+	// TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no queue. Idempotency:
+	// repeating is harmless.
 	// Options: permission=manage queue_field=queue
 	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND
@@ -360,8 +357,7 @@ type HoldfastClient interface {
 	GetQueueDefaults(ctx context.Context, in *GetQueueDefaultsRequest, opts ...grpc.CallOption) (*QueueDefaults, error)
 	// Changes what applies to queues that do not say otherwise, in the whole cluster and from now on.
 	// Answers the defaults as they are then. If it fails, some queues may follow the new ones: repeat
-	// it. Further codes: FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW while the cluster's feature
-	// level is below 3. Idempotency: repeating is harmless.
+	// it. Idempotency: repeating is harmless.
 	// Options: permission=admin
 	UpdateQueueDefaults(ctx context.Context, in *UpdateQueueDefaultsRequest, opts ...grpc.CallOption) (*QueueDefaults, error)
 	// Enqueues many jobs without waiting for each answer: the client sends messages of 1..1000 jobs,
@@ -382,8 +378,8 @@ type HoldfastClient interface {
 	// Options: permission=work queue_field=subscribe.queues work_stream
 	Work(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[WorkRequest, WorkResponse], error)
 	// Says which jobs have arrived on a Work stream that broke. Those leases stay valid. The stream's
-	// other jobs return at once, without an attempt, and it gets no more. Requires feature level 9.
-	// Idempotency: each shard applies only the first report, so repeat it until it returns OK.
+	// other jobs return at once, without an attempt, and it gets no more. Idempotency: each shard
+	// applies only the first report, so repeat it until it returns OK.
 	// Options: permission=work queue_field=queues
 	ReportLeases(ctx context.Context, in *ReportLeasesRequest, opts ...grpc.CallOption) (*ReportLeasesResponse, error)
 }
@@ -800,8 +796,7 @@ type HoldfastServer interface {
 	// Adds jobs from inside a database transaction. They are pending: stored, but not handed out
 	// until SettlePending releases them or their timeout ends. Until then they are DELAYED, hold no
 	// dedup key, block no group, do not expire, and cannot be kicked or moved. Their delay and ttl
-	// count from this call. Errors: as in Enqueue. Requires feature level 8; with UNIMPLEMENTED,
-	// nothing was added. Idempotency: with a request_id.
+	// count from this call. Errors: as in Enqueue. Idempotency: with a request_id.
 	// Options: permission=enqueue queue_field=queue
 	EnqueuePending(context.Context, *EnqueuePendingRequest) (*EnqueuePendingResponse, error)
 	// Renews, releases or cancels pending jobs. A full queue or disk does not stop it. Item errors:
@@ -814,8 +809,7 @@ type HoldfastServer interface {
 	// that is the smallest id. Ids of different queues do not show which job came first. Across
 	// queues, the order is as exact as the nodes' clocks. Queues that do not exist, are paused, or
 	// have max_reserved jobs leased are skipped. If a queue's jobs have groups, its order holds
-	// within each group, and the groups of one priority take turns. From feature level 7, the queues
-	// then take turns too.
+	// within each group, and the groups of one priority take turns. The queues then take turns too.
 	//
 	// If no job is ready, the call waits for one, and returns OK without jobs when `wait` is over.
 	//
@@ -851,15 +845,15 @@ type HoldfastServer interface {
 	// Options: permission=work
 	Bury(context.Context, *BuryRequest) (*BuryResponse, error)
 	// Ends a lease and enqueues up to 10000 follow-ups in any queues, all or nothing. Each of them
-	// arrives exactly once, shortly after the answer or when its queue has room. Requires feature
-	// level 6. Item errors: JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with
-	// OUTBOX_FULL (nothing done). Idempotency: with a request_id. Without one, a repeat returns an
-	// item error and enqueues nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
+	// arrives exactly once, shortly after the answer or when its queue has room. Item errors:
+	// JOB_NOT_FOUND, LEASE_INVALID. Further codes: RESOURCE_EXHAUSTED with OUTBOX_FULL (nothing
+	// done). Idempotency: with a request_id. Without one, a repeat returns an item error and enqueues
+	// nothing. COMPLETE_MODE_SUSPEND adds children instead of follow-ups.
 	// Options: permission=work
 	Complete(context.Context, *CompleteRequest) (*CompleteResponse, error)
-	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Requires
-	// feature level 7. Item errors: JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a
-	// request_id. Without one, a repeat stores the steps again, and readers ignore the copies.
+	// Stores steps of a job whose lease the caller holds, and leaves the lease as it is. Item errors:
+	// JOB_NOT_FOUND, LEASE_INVALID, TOO_MANY_STEPS. Idempotency: with a request_id. Without one, a
+	// repeat stores the steps again, and readers ignore the copies.
 	// Options: permission=work
 	AddSteps(context.Context, *AddStepsRequest) (*AddStepsResponse, error)
 	// Lists the steps of a job or of its record, oldest first. A stored step never changes. Needs the
@@ -867,16 +861,16 @@ type HoldfastServer interface {
 	// JOB_NOT_FOUND. Idempotency: a read.
 	// Options: permission=any read_only
 	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
-	// Finishes a job as done without a lease, for example to answer an approval. Requires feature
-	// level 7. Waits up to 5 s for a child that is on its way to its queue. Further codes: NOT_FOUND
-	// with JOB_NOT_FOUND, also if a child has not arrived yet, and FAILED_PRECONDITION with
-	// JOB_RESERVED. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
+	// Finishes a job as done without a lease, for example to answer an approval. Waits up to 5 s for
+	// a child that is on its way to its queue. Further codes: NOT_FOUND with JOB_NOT_FOUND, also if a
+	// child has not arrived yet, and FAILED_PRECONDITION with JOB_RESERVED. Idempotency: with a
+	// request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=work
 	FinishJob(context.Context, *FinishJobRequest) (*FinishJobResponse, error)
-	// Appends a message to a job's steps, where it waits until the handler receives it. Requires
-	// feature level 8. Further codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with
-	// TOO_MANY_MESSAGES, and with or_enqueue those of Enqueue. Idempotency: with a request_id.
-	// Without one, a repeat is stored again, and the handler skips it if it has a message_id.
+	// Appends a message to a job's steps, where it waits until the handler receives it. Further
+	// codes: NOT_FOUND with JOB_NOT_FOUND, RESOURCE_EXHAUSTED with TOO_MANY_MESSAGES, and with
+	// or_enqueue those of Enqueue. Idempotency: with a request_id. Without one, a repeat is stored
+	// again, and the handler skips it if it has a message_id.
 	// Options: permission=enqueue
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
 	// Makes buried or delayed jobs of a queue ready: oldest buried or soonest due first. Further
@@ -916,10 +910,9 @@ type HoldfastServer interface {
 	RerunJob(context.Context, *RerunJobRequest) (*RerunJobResponse, error)
 	// Replaces a failed job by a changed copy that is ready, in one step: there are never two jobs or
 	// none. The job must be buried, be a dead letter, or wait for a retry, and be no part of a
-	// workflow. Also needs the permission to enqueue there. Requires feature level 8. Further codes:
-	// NOT_FOUND with JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED
-	// with QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns
-	// JOB_NOT_FOUND.
+	// workflow. Also needs the permission to enqueue there. Further codes: NOT_FOUND with
+	// JOB_NOT_FOUND, FAILED_PRECONDITION with JOB_NOT_KICKABLE, RESOURCE_EXHAUSTED with
+	// QUEUE_FULL_BYTES. Idempotency: with a request_id. Without one, a repeat returns JOB_NOT_FOUND.
 	// Options: permission=manage queue_field=queue
 	EditJob(context.Context, *EditJobRequest) (*EditJobResponse, error)
 	// Deletes 1..1000 jobs by id, in any queue, without a lease. Item errors: JOB_NOT_FOUND,
@@ -973,9 +966,9 @@ type HoldfastServer interface {
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Gives one group its own limits, or pauses it. The group need not have jobs, and the queue is
 	// created if necessary. A group with overrides stays, and so does its queue. Existing leases stay
-	// valid. Returns the group. Requires feature level 7. Further codes: RESOURCE_EXHAUSTED with
-	// TOO_MANY_OVERRIDES or TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no
-	// queue. Idempotency: repeating is harmless.
+	// valid. Returns the group. Further codes: RESOURCE_EXHAUSTED with TOO_MANY_OVERRIDES or
+	// TOO_MANY_QUEUES. Removing overrides never fails for these, and creates no queue. Idempotency:
+	// repeating is harmless.
 	// Options: permission=manage queue_field=queue
 	UpdateGroup(context.Context, *UpdateGroupRequest) (*JobGroup, error)
 	// Reads a batch's progress. Any permission for its queue allows this. Further codes: NOT_FOUND
@@ -1001,8 +994,7 @@ type HoldfastServer interface {
 	GetQueueDefaults(context.Context, *GetQueueDefaultsRequest) (*QueueDefaults, error)
 	// Changes what applies to queues that do not say otherwise, in the whole cluster and from now on.
 	// Answers the defaults as they are then. If it fails, some queues may follow the new ones: repeat
-	// it. Further codes: FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW while the cluster's feature
-	// level is below 3. Idempotency: repeating is harmless.
+	// it. Idempotency: repeating is harmless.
 	// Options: permission=admin
 	UpdateQueueDefaults(context.Context, *UpdateQueueDefaultsRequest) (*QueueDefaults, error)
 	// Enqueues many jobs without waiting for each answer: the client sends messages of 1..1000 jobs,
@@ -1023,8 +1015,8 @@ type HoldfastServer interface {
 	// Options: permission=work queue_field=subscribe.queues work_stream
 	Work(grpc.BidiStreamingServer[WorkRequest, WorkResponse]) error
 	// Says which jobs have arrived on a Work stream that broke. Those leases stay valid. The stream's
-	// other jobs return at once, without an attempt, and it gets no more. Requires feature level 9.
-	// Idempotency: each shard applies only the first report, so repeat it until it returns OK.
+	// other jobs return at once, without an attempt, and it gets no more. Idempotency: each shard
+	// applies only the first report, so repeat it until it returns OK.
 	// Options: permission=work queue_field=queues
 	ReportLeases(context.Context, *ReportLeasesRequest) (*ReportLeasesResponse, error)
 	mustEmbedUnimplementedHoldfastServer()

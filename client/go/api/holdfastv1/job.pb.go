@@ -208,8 +208,8 @@ func (JobView) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
-// The kind of event that a row records for a step. Skip rows of unknown kinds. Those after RESET
-// require feature level 8, and all of those but NOTE and MESSAGE set Job.needs_waits.
+// The kind of event that a row records for a step. Skip rows of unknown kinds. Those after RESET,
+// except NOTE and MESSAGE, set Job.needs_waits.
 type StepKind int32
 
 const (
@@ -526,17 +526,17 @@ func (FailureCause) EnumDescriptor() ([]byte, []int) {
 type DedupScope int32
 
 const (
-	// As WINDOW, with two differences from feature level 8 on. The key names its newest unfinished
-	// job also after the window, for a JobKey and for a REPLACE without a scope. And unless such a
-	// REPLACE has its own dedup_window, it adds a job if it finds none to replace.
+	// As WINDOW, with two differences. The key names its newest unfinished job also after the window,
+	// for a JobKey and for a REPLACE without a scope. And unless such a REPLACE has its own
+	// dedup_window, it adds a job if it finds none to replace.
 	DedupScope_DEDUP_SCOPE_UNSPECIFIED DedupScope = 0
 	// For the dedup_window, even if the job is gone.
 	DedupScope_DEDUP_SCOPE_WINDOW DedupScope = 1
 	// Until the job is handed out. If it comes back, it does not regain the key.
 	DedupScope_DEDUP_SCOPE_WAITING DedupScope = 2
 	// While the job is ready, delayed or reserved. Burying it frees the key, and a kick does not take
-	// the key again. From feature level 9, a buried job with steps keeps the key for messages until
-	// a new job takes it, and a kick takes it back if it is free.
+	// the key again. But a buried job with steps keeps the key for messages until a new job takes it,
+	// and a kick takes it back if it is free.
 	DedupScope_DEDUP_SCOPE_DONE DedupScope = 3
 )
 
@@ -796,20 +796,18 @@ type JobSpec struct {
 	// True: the job starts buried, with BURIED_REASON_BY_WORKER, and becomes ready only when it is
 	// kicked; `delay` is ignored. For importing jobs that were set aside elsewhere. Default: false.
 	Buried bool `protobuf:"varint,9,opt,name=buried,proto3" json:"buried,omitempty"`
-	// How long the dedup_key counts. Default: see DEDUP_SCOPE_UNSPECIFIED. WAITING and DONE
-	// require a dedup_key and feature level 5, and exclude a dedup_window.
+	// How long the dedup_key counts. Default: see DEDUP_SCOPE_UNSPECIFIED. WAITING and DONE require a
+	// dedup_key, and exclude a dedup_window.
 	DedupScope DedupScope `protobuf:"varint,10,opt,name=dedup_scope,json=dedupScope,proto3,enum=holdfast.v1.DedupScope" json:"dedup_scope,omitempty"`
-	// The action if the dedup_key is taken. Default: KEEP. REPLACE requires a dedup_key and feature
-	// level 5.
+	// The action if the dedup_key is taken. Default: KEEP. REPLACE requires a dedup_key.
 	OnRepeat OnRepeat `protobuf:"varint,11,opt,name=on_repeat,json=onRepeat,proto3,enum=holdfast.v1.OnRepeat" json:"on_repeat,omitempty"`
 	// The job's group, such as a tenant. Among the ready jobs of one priority, a queue's groups take
 	// turns, and the jobs without a group count as one more. A group needs no declaration. 1..128
-	// bytes without control characters. Empty: none. Requires feature level 6.
+	// bytes without control characters. Empty: none.
 	Group string `protobuf:"bytes,12,opt,name=group,proto3" json:"group,omitempty"`
 	// Keeps a record of the job for at least this long after it has finished. The longer of this and
 	// Queue.keep_finished applies. If the enqueue is deduplicated, it applies to the earlier job,
 	// unless that has finished. 0..90 days, rounded up to seconds. Unset or 0: as the queue says.
-	// Requires feature level 6.
 	KeepFinished *durationpb.Duration `protobuf:"bytes,13,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
 	// When the job becomes ready, by the wall clock of the node that gets the request. A time in the
 	// past means now. At most 3650 days ahead. It overrides `delay`, which a client may set too, for
@@ -817,13 +815,13 @@ type JobSpec struct {
 	RunAt *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=run_at,json=runAt,proto3" json:"run_at,omitempty"`
 	// Only with ON_REPEAT_REPLACE: however often the job is replaced, it is ready at most this long
 	// after the first of those enqueues, whose create_time it keeps. 0..3650 days. Unset or 0: each
-	// enqueue starts the delay again. Requires feature level 6.
+	// enqueue starts the delay again.
 	MaxDelay *durationpb.Duration `protobuf:"bytes,15,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`
 	// Attributes that are binary, large or have a type. They count towards the body's limit, and
 	// towards the 32 of `attributes`. Each name may appear only once in both. Not in schedules.
-	// Default: none. Requires feature level 6.
+	// Default: none.
 	TypedAttributes []*TypedAttribute `protobuf:"bytes,16,rep,name=typed_attributes,json=typedAttributes,proto3" json:"typed_attributes,omitempty"`
-	// Kept with the job. Not in schedules. Unset: none. Requires feature level 6.
+	// Kept with the job. Not in schedules. Unset: none.
 	Envelope *JobEnvelope `protobuf:"bytes,17,opt,name=envelope,proto3" json:"envelope,omitempty"`
 	// For `holdfast backup restore --queue`. Ignored in follow-ups, schedules and pending jobs.
 	// Unset: a new job. Requires feature level 10.
@@ -1190,8 +1188,8 @@ type Job struct {
 	Group string `protobuf:"bytes,25,opt,name=group,proto3" json:"group,omitempty"`
 	// Where a dead letter came from. Unset: it is not one, or JOB_VIEW_BASIC.
 	Origin *JobOrigin `protobuf:"bytes,26,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The batch of its queue that it belongs to. From feature level 7 on, a buried or kicked job
-	// names it for as long as the batch can be read. Set in every view. Empty: none.
+	// The batch of its queue that it belongs to. A buried or kicked job names it for as long as the
+	// batch can be read. Set in every view. Empty: none.
 	Batch string `protobuf:"bytes,27,opt,name=batch,proto3" json:"batch,omitempty"`
 	// Of a batch's follow-up: that batch, with its final counts. Unset otherwise, and in
 	// JOB_VIEW_BASIC.
@@ -1233,13 +1231,13 @@ type Job struct {
 	Steps []*Step `protobuf:"bytes,42,rep,name=steps,proto3" json:"steps,omitempty"`
 	// The number of rows before `steps`. Always 0 without Subscribe.knows_waits.
 	StepsOffset uint32 `protobuf:"varint,43,opt,name=steps_offset,json=stepsOffset,proto3" json:"steps_offset,omitempty"`
-	// Only in Reserve and Work, with knows_waits. True: the cluster has feature level 8, so the
-	// worker may use CompleteRequest.wait and every StepKind.
+	// Always set in Reserve and Work with knows_waits: the worker may use CompleteRequest.wait and
+	// every StepKind. New clients need not read it.
 	AllowsWaits bool `protobuf:"varint,44,opt,name=allows_waits,json=allowsWaits,proto3" json:"allows_waits,omitempty"`
 	// The time of this hand-out, as in Step.log_micros. Set in Reserve and Work if it has steps.
 	LogMicros uint64 `protobuf:"varint,45,opt,name=log_micros,json=logMicros,proto3" json:"log_micros,omitempty"`
-	// True: it has used something that an older library would ignore, so it is handed out only to
-	// workers with knows_waits.
+	// True: it has used something that a worker without knows_waits would ignore, so it is handed out
+	// only to workers that set it.
 	NeedsWaits bool `protobuf:"varint,46,opt,name=needs_waits,json=needsWaits,proto3" json:"needs_waits,omitempty"`
 	// True: another worker has asked for it, so it is DELAYED until one with knows_waits asks.
 	SetAside bool `protobuf:"varint,47,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
@@ -1258,8 +1256,8 @@ type Job struct {
 	// The log of the current attempt. Set only by Peek with `with_log` while the job is RESERVED, if
 	// its worker has sent one and the node that got it responds and remembers it.
 	Log *JobLog `protobuf:"bytes,53,opt,name=log,proto3" json:"log,omitempty"`
-	// Only in Reserve and Work, with knows_waits. True: the cluster has feature level 9, so the
-	// worker may use CompleteRequest.unread_rows.
+	// Always set in Reserve and Work with knows_waits: the worker may use
+	// CompleteRequest.unread_rows. New clients need not read it.
 	AllowsUnreadRows bool `protobuf:"varint,54,opt,name=allows_unread_rows,json=allowsUnreadRows,proto3" json:"allows_unread_rows,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1757,7 +1755,7 @@ type Step struct {
 	// With TIMER: when it is due. A worker may set it instead of `delay`, as JobSpec.run_at.
 	DueTime *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=due_time,json=dueTime,proto3" json:"due_time,omitempty"`
 	// When the row was stored, in microseconds of its shard's log time. Unlike `time`, it never
-	// changes with a wall clock. Set by the server, from version 0.4.0 on.
+	// changes with a wall clock. Set by the server.
 	LogMicros uint64 `protobuf:"varint,12,opt,name=log_micros,json=logMicros,proto3" json:"log_micros,omitempty"`
 	// With TIMER: when it is due, as in log_micros. Set by the server.
 	DueMicros uint64 `protobuf:"varint,13,opt,name=due_micros,json=dueMicros,proto3" json:"due_micros,omitempty"`
@@ -2092,7 +2090,7 @@ type JobEnd struct {
 	// When the record expires. Queue.keep_finished_max_jobs or keep_finished_max_bytes may end it
 	// earlier. Unset: no record is kept.
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	// With DONE: its follow-ups, for their first 32 queues. Requires feature level 7.
+	// With DONE: its follow-ups, for their first 32 queues.
 	FollowUps     []*FollowUpsInQueue `protobuf:"bytes,8,rep,name=follow_ups,json=followUps,proto3" json:"follow_ups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2258,8 +2256,7 @@ func (x *FollowUpsInQueue) GetSelector() string {
 }
 
 // A worker's account of why a job failed. Every field is optional. The server cuts longer text to
-// the limit, between two characters, and does not refuse it. A cluster below feature level 4
-// settles the jobs and drops the account.
+// the limit, between two characters, and does not refuse it.
 type FailureReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The kind of error, such as the name of an exception's class. At most 255 bytes are kept.
@@ -3070,7 +3067,7 @@ func (x *FollowUp) GetJoinBatch() bool {
 	return false
 }
 
-// Names the batch that an enqueue adds its jobs to. Set by the client. Requires feature level 6.
+// Names the batch that an enqueue adds its jobs to. Set by the client.
 type BatchSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The batch's name within its queue. 1..200 bytes without control characters. Required. The first
@@ -3093,8 +3090,8 @@ type BatchSpec struct {
 	//
 	// From feature level 10, every new batch is strict, and a cancel spares its buried and adopted
 	// jobs. If you set this field, a cancel also deletes buried jobs and adopted ones. Below level
-	// 10, set it to make the batch strict. You cannot turn it off again. Requires feature level 7.
-	// Default: unchanged, at first false.
+	// 10, set it to make the batch strict. You cannot turn it off again. Default: unchanged, at first
+	// false.
 	Strict        bool `protobuf:"varint,6,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

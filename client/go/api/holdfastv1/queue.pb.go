@@ -460,11 +460,11 @@ type Queue struct {
 	// True: the queue has no retry policy, and `retry_policy` is the cluster's default. In
 	// UpdateQueue, true means that `retry_policy` is unset, so that an answer can be sent back.
 	RetryPolicyIsDefault bool `protobuf:"varint,14,opt,name=retry_policy_is_default,json=retryPolicyIsDefault,proto3" json:"retry_policy_is_default,omitempty"`
-	// Limits hand-outs to all workers together, including retries. Default unset: no limit. Requires
-	// feature level 5. Option; mask path "max_rate" (always as a whole).
+	// Limits hand-outs to all workers together, including retries. Default unset: no limit. Option;
+	// mask path "max_rate" (always as a whole).
 	MaxRate *RateLimit `protobuf:"bytes,15,opt,name=max_rate,json=maxRate,proto3" json:"max_rate,omitempty"`
 	// Nodes warn when a job has been ready for longer than this. 1 ms..3650 days. Default unset or 0:
-	// each node's --alert-age. Requires feature level 5. Option; mask path "alert_age".
+	// each node's --alert-age. Option; mask path "alert_age".
 	AlertAge *durationpb.Duration `protobuf:"bytes,16,opt,name=alert_age,json=alertAge,proto3" json:"alert_age,omitempty"`
 	// When a worker's hold ends (ReleaseRequest.hold_queue). Unset: no hold. Set by the server.
 	HoldEndTime *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=hold_end_time,json=holdEndTime,proto3" json:"hold_end_time,omitempty"`
@@ -476,60 +476,57 @@ type Queue struct {
 	Activity *QueueActivity `protobuf:"bytes,20,opt,name=activity,proto3" json:"activity,omitempty"`
 	// The maximum number of jobs of one group (JobSpec.group) that are leased at once. With 1, each
 	// group runs one job at a time. No group option applies to jobs without a group. 0..2^63-1.
-	// Default 0: no limit. Requires feature level 6. Option; mask path "group_max_reserved".
+	// Default 0: no limit. Option; mask path "group_max_reserved".
 	GroupMaxReserved uint64 `protobuf:"varint,21,opt,name=group_max_reserved,json=groupMaxReserved,proto3" json:"group_max_reserved,omitempty"`
 	// Whether the other jobs of a group wait after one has failed. Default: NEXT. An update that
 	// turns group_runs on sets WAIT, unless it names a mode. While group_runs is on, a reset of this
-	// option also sets WAIT. Requires feature level 6. Option; mask path "group_failure".
+	// option also sets WAIT. Option; mask path "group_failure".
 	GroupFailure GroupFailure `protobuf:"varint,22,opt,name=group_failure,json=groupFailure,proto3,enum=holdfast.v1.GroupFailure" json:"group_failure,omitempty"`
-	// Limits the hand-outs of each group, including retries. Default unset: no limit. Requires
-	// feature level 6. Option; mask path "group_max_rate" (always as a whole).
+	// Limits the hand-outs of each group, including retries. Default unset: no limit. Option; mask
+	// path "group_max_rate" (always as a whole).
 	GroupMaxRate *RateLimit `protobuf:"bytes,23,opt,name=group_max_rate,json=groupMaxRate,proto3" json:"group_max_rate,omitempty"`
 	// True: a group's turn takes up to 100 consecutive jobs of one priority, as many as the reserve
 	// asks for, and the group gets no further turn while an earlier job is reserved. Default: false.
-	// Requires feature level 6. Option; mask path "group_runs".
+	// Option; mask path "group_runs".
 	GroupRuns bool `protobuf:"varint,24,opt,name=group_runs,json=groupRuns,proto3" json:"group_runs,omitempty"`
 	// Another queue, which gets the jobs whose attempts are exhausted or whose ttl has ended with
 	// EXPIRY_ACTION_BURY. They arrive ready, with a new id and Job.origin. A job stays buried if a
 	// worker buried it, if it is a dead letter already, or if the outbox is full. The caller needs
-	// the permission to enqueue there. Default and empty: none. Requires feature level 6. Option;
-	// mask path "dead_letter_queue".
+	// the permission to enqueue there. Default and empty: none. Option; mask path
+	// "dead_letter_queue".
 	DeadLetterQueue string `protobuf:"bytes,25,opt,name=dead_letter_queue,json=deadLetterQueue,proto3" json:"dead_letter_queue,omitempty"`
-	// How long the record of a finished job is kept. It applies to jobs that finish from now on.
-	// 1 s..90 days. Default unset or 0: no record, unless JobSpec.keep_finished asks for one.
-	// Requires feature level 6. Option; mask path "keep_finished".
+	// How long the record of a finished job is kept. It applies to jobs that finish from now on. 1
+	// s..90 days. Default unset or 0: no record, unless JobSpec.keep_finished asks for one. Option;
+	// mask path "keep_finished".
 	KeepFinished *durationpb.Duration `protobuf:"bytes,26,opt,name=keep_finished,json=keepFinished,proto3" json:"keep_finished,omitempty"`
 	// The maximum number of records. Beyond it, the oldest go within a second. Records never make the
-	// queue refuse a job. 0..2^63-1. Default and 0: 1000000. Requires feature level 6. Option; mask
-	// path "keep_finished_max_jobs".
+	// queue refuse a job. 0..2^63-1. Default and 0: 1000000. Option; mask path
+	// "keep_finished_max_jobs".
 	KeepFinishedMaxJobs uint64 `protobuf:"varint,27,opt,name=keep_finished_max_jobs,json=keepFinishedMaxJobs,proto3" json:"keep_finished_max_jobs,omitempty"`
-	// The same for QueueCounts.finished_bytes. 0..2^63-1. Default and 0: 1 GiB. Requires feature
-	// level 6. Option; mask path "keep_finished_max_bytes".
+	// The same for QueueCounts.finished_bytes. 0..2^63-1. Default and 0: 1 GiB. Option; mask path
+	// "keep_finished_max_bytes".
 	KeepFinishedMaxBytes uint64 `protobuf:"varint,28,opt,name=keep_finished_max_bytes,json=keepFinishedMaxBytes,proto3" json:"keep_finished_max_bytes,omitempty"`
 	// True if the queue pushes its jobs (holdfast.push.v1.Push). Only the server sets it.
 	Pushes bool `protobuf:"varint,29,opt,name=pushes,proto3" json:"pushes,omitempty"`
 	// Text for people and programs, such as the owning team. At most 100 pairs and 96 KiB, with keys
 	// of 1..512 bytes and values of 0..4096. Keys that begin with "holdfast:" hold the settings of a
 	// protocol such as SQS. An update without any such key keeps those, and replaces all others.
-	// Default: none. Requires feature level 6. Option; mask path "labels".
+	// Default: none. Option; mask path "labels".
 	Labels map[string]string `protobuf:"bytes,30,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// True: a dead letter does not create the dead_letter_queue. If that is missing, the letter comes
 	// back to this queue with a new id: buried if it had expired, and otherwise ready. Default:
-	// false. Requires feature level 6. Option; mask path "dead_letter_must_exist".
+	// false. Option; mask path "dead_letter_must_exist".
 	DeadLetterMustExist bool `protobuf:"varint,31,opt,name=dead_letter_must_exist,json=deadLetterMustExist,proto3" json:"dead_letter_must_exist,omitempty"`
 	// True: a dead letter that runs out of attempts here goes on to this queue's dead_letter_queue,
-	// instead of being buried. Default: false. Requires feature level 6. Option; mask path
-	// "dead_letter_chain".
+	// instead of being buried. Default: false. Option; mask path "dead_letter_chain".
 	DeadLetterChain bool `protobuf:"varint,32,opt,name=dead_letter_chain,json=deadLetterChain,proto3" json:"dead_letter_chain,omitempty"`
-	// Changes with the options, for expected_revision. From feature level 6 on, an earlier revision
-	// never returns, even if the queue is deleted and created again. Revisions have no order. > 0,
-	// below 2^53. Set by the server.
-	Revision uint64 `protobuf:"varint,33,opt,name=revision,proto3" json:"revision,omitempty"`
-	// When the options last changed, from feature level 6 on. Otherwise create_time. Set by the
+	// Changes with the options, for expected_revision. An earlier revision never returns, even if the
+	// queue is deleted and created again. Revisions have no order. > 0, below 2^53. Set by the
 	// server.
+	Revision uint64 `protobuf:"varint,33,opt,name=revision,proto3" json:"revision,omitempty"`
+	// When the options last changed, or create_time if that is not known. Set by the server.
 	UpdateTime *timestamppb.Timestamp `protobuf:"bytes,34,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
-	// When the cancel of a reserved job takes effect. Default: AUTO. Requires feature level 7.
-	// Option; mask path "cancel_mode".
+	// When the cancel of a reserved job takes effect. Default: AUTO. Option; mask path "cancel_mode".
 	CancelMode CancelMode `protobuf:"varint,35,opt,name=cancel_mode,json=cancelMode,proto3,enum=holdfast.v1.CancelMode" json:"cancel_mode,omitempty"`
 	// The shard that holds the queue, from 0. It follows from the name and the number of shards, so
 	// it never changes. Set by the server, and ignored in UpdateQueue. Unset: the server is too old.
@@ -538,12 +535,12 @@ type Queue struct {
 	// back whenever it becomes ready: behind the jobs of its priority that exist then, and before
 	// later ones. It keeps its id, and ListJobs shows it in its new place. This has no effect with
 	// group_runs, or on a job with a group unless group_failure is NEXT. 0: jobs keep their place.
-	// Requires feature level 7. Option; mask path "back_after_attempts".
+	// Option; mask path "back_after_attempts".
 	BackAfterAttempts uint64 `protobuf:"varint,37,opt,name=back_after_attempts,json=backAfterAttempts,proto3" json:"back_after_attempts,omitempty"`
 	// A group with at least this many reserved jobs is busy. Among the groups of one priority, those
 	// that are not busy take turns first, and then the one with the fewest reserved jobs goes first.
-	// A busy group still gets what the others leave. 0: no group is busy. Requires feature level 7.
-	// Option; mask path "group_balance".
+	// A busy group still gets what the others leave. 0: no group is busy. Option; mask path
+	// "group_balance".
 	GroupBalance uint64 `protobuf:"varint,38,opt,name=group_balance,json=groupBalance,proto3" json:"group_balance,omitempty"`
 	// Warnings about the change. Set by the server, only in the response of UpdateQueue.
 	Warnings []*CallWarning `protobuf:"bytes,39,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -551,7 +548,7 @@ type Queue struct {
 	// that group are refused with QUEUE_FULL_JOBS, and the ErrorInfo's metadata has "group". Jobs
 	// that come from other jobs count, but pass this limit, so that they never hold up other groups:
 	// follow-ups, children, moved jobs, dead letters and a topic's copies. 0..2^63-1. Default 0: no
-	// limit. Requires feature level 8. Option; mask path "group_max_jobs".
+	// limit. Option; mask path "group_max_jobs".
 	GroupMaxJobs  uint64 `protobuf:"varint,40,opt,name=group_max_jobs,json=groupMaxJobs,proto3" json:"group_max_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -871,8 +868,8 @@ func (x *Queue) GetGroupMaxJobs() uint64 {
 type QueueDefaults struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What happens when a job fails. In a new cluster: max_attempts 25, backoff_min 1 s, backoff_max
-	// 1 h, multiplier_percent 200. In a cluster that was made by an earlier version, until it is
-	// changed: retried at once without limit.
+	// 1 h, multiplier_percent 200. A cluster that began without these defaults retries at once and
+	// without limit, until you change this.
 	RetryPolicy *RetryPolicy `protobuf:"bytes,1,opt,name=retry_policy,json=retryPolicy,proto3" json:"retry_policy,omitempty"`
 	// True: a change failed midway, and some queues follow another policy. Repeat the change. Set by
 	// the server.
@@ -958,9 +955,9 @@ type QueueCounts struct {
 	TotalDeleted uint64 `protobuf:"varint,8,opt,name=total_deleted,json=totalDeleted,proto3" json:"total_deleted,omitempty"`
 	// Leases that expired since the queue was created.
 	TotalTimeouts uint64 `protobuf:"varint,9,opt,name=total_timeouts,json=totalTimeouts,proto3" json:"total_timeouts,omitempty"`
-	// Releases with RELEASE_MODE_FAIL, counted from feature level 5 on.
+	// Releases with RELEASE_MODE_FAIL.
 	TotalFailed uint64 `protobuf:"varint,10,opt,name=total_failed,json=totalFailed,proto3" json:"total_failed,omitempty"`
-	// How often a job was buried, counted from feature level 5 on.
+	// How often a job was buried.
 	TotalBuried uint64 `protobuf:"varint,11,opt,name=total_buried,json=totalBuried,proto3" json:"total_buried,omitempty"`
 	// How long the oldest ready job has waited, at least, as of the node's latest sample. Set only
 	// in ListQueues with an `order` or a `search`, and only if a job is ready.
@@ -977,7 +974,7 @@ type QueueCounts struct {
 	// Bytes of those records: payloads, failure records and results.
 	FinishedBytes uint64 `protobuf:"varint,17,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
 	// How often a job's ttl ended, whether it was then deleted, buried or sent to the dead letter
-	// queue. Counted from feature level 7 on.
+	// queue.
 	TotalExpired uint64 `protobuf:"varint,18,opt,name=total_expired,json=totalExpired,proto3" json:"total_expired,omitempty"`
 	// Buried jobs that go to the dead letter queue as soon as the outbox has room for them. With
 	// group_runs, they also wait for earlier jobs of their group.
@@ -1376,7 +1373,6 @@ type GroupOverrides struct {
 	// false.
 	Paused bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
 	// Replaces Queue.group_max_jobs. 0..2^63-1. 0: no limit. Unset: the queue's option applies.
-	// Requires feature level 8.
 	MaxJobs       *uint64 `protobuf:"varint,4,opt,name=max_jobs,json=maxJobs,proto3,oneof" json:"max_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

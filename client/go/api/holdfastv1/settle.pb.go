@@ -95,8 +95,8 @@ const (
 	// The job is set aside, as with Bury.
 	CompleteMode_COMPLETE_MODE_BURY CompleteMode = 3
 	// The job waits until all `children` have ended, or for `delay`, and is then handed out again. It
-	// keeps its place, and its attempts, failures and losses start again at 0. Requires feature level
-	// 7. Further item errors: TOO_MANY_STEPS, CHILD_WOULD_DEADLOCK.
+	// keeps its place, and its attempts, failures and losses start again at 0. Further item errors:
+	// TOO_MANY_STEPS, CHILD_WOULD_DEADLOCK.
 	CompleteMode_COMPLETE_MODE_SUSPEND CompleteMode = 4
 )
 
@@ -154,15 +154,14 @@ type DeleteRequest struct {
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,3,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	// None, or one for each lease, in the same order. See Job.keeps_record. A cluster below feature
-	// level 6 deletes the jobs and drops the results.
+	// None, or one for each lease, in the same order. See Job.keeps_record.
 	Results []*WorkResult `protobuf:"bytes,4,rep,name=results,proto3" json:"results,omitempty"`
 	// The worker's name for the jobs' records, such as HOST:PID. At most 255 bytes are kept. Empty:
 	// none, or on a Work stream that of Subscribe.worker.
 	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
 	// True: also accepts a lease that has ended, if its job is ready or delayed and has not been
 	// handed out again. From feature level 10, a lease that has merely expired counts without this.
-	// Only in the unary call: Work refuses it. Default: false. Requires feature level 6.
+	// Only in the unary call: Work refuses it. Default: false.
 	AllowLate bool `protobuf:"varint,6,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,7,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
@@ -334,11 +333,10 @@ type ReleaseRequest struct {
 	Failure *FailureReport `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`
 	// Hands out no jobs of these jobs' queues for this long, for example after an HTTP 429. 0..1
 	// hour. Unset or 0: no hold. It never shortens a hold or ends a pause. ResumeQueue ends it.
-	// Requires feature level 5.
 	HoldQueue *durationpb.Duration `protobuf:"bytes,8,opt,name=hold_queue,json=holdQueue,proto3" json:"hold_queue,omitempty"`
 	// Hands out no jobs of these jobs' groups for this long, while the other groups go on. A job
 	// without a group waits at least this long itself. 0..1 hour. Unset or 0: no hold. It never
-	// shortens a hold. ResumeQueue ends the holds of all groups. Requires feature level 6.
+	// shortens a hold. ResumeQueue ends the holds of all groups.
 	HoldGroup *durationpb.Duration `protobuf:"bytes,9,opt,name=hold_group,json=holdGroup,proto3" json:"hold_group,omitempty"`
 	// As in DeleteRequest. A late release counts no further failure. Default: false.
 	AllowLate bool `protobuf:"varint,10,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
@@ -529,7 +527,7 @@ type TouchRequest struct {
 	// `progress`, a lease that already lasts longer keeps its end.
 	Lease *durationpb.Duration `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
 	// Replaces the progress of each job. It is logged, so send at most about one a second for a job.
-	// A cluster below feature level 6 renews the leases and drops it. Unset: unchanged.
+	// Unset: unchanged.
 	Progress *JobProgress `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
 	// As in DeleteRequest. A late touch leases the job again, with the same token and no new attempt.
 	// It fails with RESERVED_LIMIT at max_reserved or group_max_reserved, and with LEASE_INVALID for
@@ -537,7 +535,7 @@ type TouchRequest struct {
 	AllowLate bool `protobuf:"varint,4,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	// Only with one lease: the last lines of the job's log, for Peek. They replace those of earlier
 	// touches. The last 8192 bytes are kept, in the memory of this node only, among 16 MiB of the
-	// latest logs. Servers before 0.4.0 ignore it. Empty: unchanged.
+	// latest logs. Empty: unchanged.
 	Log           string `protobuf:"bytes,5,opt,name=log,proto3" json:"log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -931,8 +929,8 @@ type CompleteRequest struct {
 	Lease *Lease `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	// How the lease ends. Default: DELETE.
 	Mode CompleteMode `protobuf:"varint,2,opt,name=mode,proto3,enum=holdfast.v1.CompleteMode" json:"mode,omitempty"`
-	// The jobs to enqueue. 0..10000, together at most the server's message limit. More than 100
-	// require feature level 7. Those for one queue arrive in this order.
+	// The jobs to enqueue. 0..10000, together at most the server's message limit. Those for one queue
+	// arrive in this order.
 	FollowUps []*FollowUp `protobuf:"bytes,3,rep,name=follow_ups,json=followUps,proto3" json:"follow_ups,omitempty"`
 	// Why the job failed. Only with FAIL or BURY. Unset: as in Release and Bury.
 	Failure *FailureReport `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`
@@ -952,26 +950,25 @@ type CompleteRequest struct {
 	// Only with SUSPEND, which takes no follow_ups: all children that the job is to wait for,
 	// including those that it has sent before. 0..1000, with distinct steps.
 	Children []*Child `protobuf:"bytes,11,rep,name=children,proto3" json:"children,omitempty"`
-	// Stored before the lease ends. 0..10000. Not with DELETE. Requires feature level 7.
+	// Stored before the lease ends. 0..10000. Not with DELETE.
 	Steps []*Step `protobuf:"bytes,12,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Only with SUSPEND: how many rows of steps the worker has read or added. If the job has another
 	// number, nothing is added and the job becomes ready, so that a worker reads the rest.
 	SeenSteps uint32 `protobuf:"varint,13,opt,name=seen_steps,json=seenSteps,proto3" json:"seen_steps,omitempty"`
 	// Only with SUSPEND, and not with `delay`. It changes two rules: `children` lists only the new
 	// ones, and everything is added even if the job has more rows than seen_steps. Unset: the job
-	// waits for all `children`. Requires feature level 8.
+	// waits for all `children`.
 	Wait *Wait `protobuf:"bytes,14,opt,name=wait,proto3" json:"wait,omitempty"`
 	// Only with `wait`: children to cancel, after `children` have been added. Each stays open until
 	// its END arrives. 0..1000. Sets Job.needs_waits.
 	Cancel []*ChildRef `protobuf:"bytes,15,rep,name=cancel,proto3" json:"cancel,omitempty"`
-	// Only with SUSPEND: replaces the job's progress. A cluster below feature level 8 drops it.
-	// Unset: unchanged.
+	// Only with SUSPEND: replaces the job's progress. Unset: unchanged.
 	Progress *JobProgress `protobuf:"bytes,16,opt,name=progress,proto3" json:"progress,omitempty"`
 	// Only with SUSPEND or DELETE: the messages among the first `seen_steps` rows that the handler
 	// has not received. With this, a DELETE of a job with more rows adds nothing and makes the job
 	// READY. But newer messages usually just count as unread for a sleep, for a restart, which keeps
 	// them, and for a DELETE with a count above 0. Unset: the count stays, and a DELETE is not
-	// checked. Requires feature level 8.
+	// checked.
 	UnreadMessages *uint32 `protobuf:"varint,17,opt,name=unread_messages,json=unreadMessages,proto3,oneof" json:"unread_messages,omitempty"`
 	// Only with a restart or DELETE: the numbers of the unread MESSAGE rows, ascending, from 0 and
 	// below `seen_steps`. They replace `unread_messages`. A restart keeps these rows, so `steps` must
@@ -1441,9 +1438,9 @@ type AddStepsRequest struct {
 	// As in EnqueueRequest. Default: false.
 	RequestIdInSlot bool `protobuf:"varint,5,opt,name=request_id_in_slot,json=requestIdInSlot,proto3" json:"request_id_in_slot,omitempty"`
 	// New children, which start while the job runs. Their CALL rows follow `steps`. 0..1000, none
-	// with `resend`. Sets Job.needs_waits. Requires feature level 8.
+	// with `resend`. Sets Job.needs_waits.
 	Children []*Child `protobuf:"bytes,6,rep,name=children,proto3" json:"children,omitempty"`
-	// As in CompleteRequest. 0..1000. Requires feature level 8.
+	// As in CompleteRequest. 0..1000.
 	Cancel        []*ChildRef `protobuf:"bytes,7,rep,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1536,7 +1533,7 @@ type AddStepsResponse struct {
 	// True if this is the remembered answer to an earlier call with the same request_id.
 	Replayed bool `protobuf:"varint,2,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// The job's rows, up to the last one of this call. If that is more than the worker expects,
-	// others have arrived before its own. 0 with an error, and below feature level 8.
+	// others have arrived before its own. 0 with an error.
 	StepCount uint32 `protobuf:"varint,3,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	// Warnings about this call. Set by the server. Empty: none.
 	Warnings      []*CallWarning `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`

@@ -164,7 +164,7 @@ type WorkRequest struct {
 	Health *WorkerHealth `protobuf:"bytes,5,opt,name=health,proto3" json:"health,omitempty"`
 	// The subscribed queues from which the server is to push no jobs for now, for example because
 	// their jobs' Completes wait at a limit. Replaces the earlier list. Jobs that are already leased
-	// still arrive. Requires WorkWindow.skips_queues. Unset: as before, at first none.
+	// still arrive. Unset: as before, at first none.
 	Skip          *SkippedQueues `protobuf:"bytes,6,opt,name=skip,proto3" json:"skip,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -367,7 +367,7 @@ type Subscribe struct {
 	// before read it, for warnings.
 	MaxAttempts map[string]uint32 `protobuf:"bytes,7,rep,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// True: the worker can replay every StepKind, so it also gets jobs with Job.needs_waits. See
-	// Job.allows_waits and Job.steps_offset. Default: false.
+	// Job.steps_offset. Default: false.
 	KnowsWaits bool `protobuf:"varint,8,opt,name=knows_waits,json=knowsWaits,proto3" json:"knows_waits,omitempty"`
 	// True: the worker calls ReportLeases if this stream breaks, so it asks for
 	// WorkWindow.stream_key. Default: false.
@@ -755,13 +755,13 @@ type WorkWindow struct {
 	SettlementsMax uint32 `protobuf:"varint,1,opt,name=settlements_max,json=settlementsMax,proto3" json:"settlements_max,omitempty"`
 	// How many credits may be unused. > 0.
 	CreditsMax uint32 `protobuf:"varint,2,opt,name=credits_max,json=creditsMax,proto3" json:"credits_max,omitempty"`
-	// True: the server supports WorkRequest.skip. False: it is older, and ignores that field.
+	// Always set: the server supports WorkRequest.skip. New clients need not read it.
 	SkipsQueues bool `protobuf:"varint,3,opt,name=skips_queues,json=skipsQueues,proto3" json:"skips_queues,omitempty"`
-	// True: the server supports Settlement.add_steps. False: it is older, so call AddSteps.
+	// Always set: the server supports Settlement.add_steps. New clients need not read it.
 	AddsSteps bool `protobuf:"varint,4,opt,name=adds_steps,json=addsSteps,proto3" json:"adds_steps,omitempty"`
-	// A secret that names this stream in ReportLeases. Set with Subscribe.reports_leases and EXPIRE,
-	// from feature level 9. This message can be lost too, so give no credits before it has arrived.
-	// Empty: the stream cannot be reported.
+	// A secret that names this stream in ReportLeases. Set with Subscribe.reports_leases and EXPIRE.
+	// This message can be lost too, so give no credits before it has arrived. Empty: the stream
+	// cannot be reported.
 	StreamKey     []byte `protobuf:"bytes,5,opt,name=stream_key,json=streamKey,proto3" json:"stream_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

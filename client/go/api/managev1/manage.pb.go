@@ -151,7 +151,7 @@ const (
 	WorkflowState_WORKFLOW_STATE_WAITING WorkflowState = 2
 	// It is buried, or has a record with JOB_OUTCOME_FAILED.
 	WorkflowState_WORKFLOW_STATE_FAILED WorkflowState = 3
-	// It has a record, with any outcome. A node of version 0.4.0 rejects this value.
+	// It has a record, with any outcome.
 	WorkflowState_WORKFLOW_STATE_FINISHED WorkflowState = 4
 )
 
@@ -212,8 +212,7 @@ const (
 	// Takes the job out of its queue, unless a worker has it, and enqueues it exactly once in the
 	// target queue. There it has a new id and no failures. It keeps the body, attributes, group,
 	// priority, lease length and remaining delay and ttl. A buried job arrives ready. The task ends
-	// when its last job has arrived. It skips jobs that have a parent or steps. Below feature level
-	// 6, see Task.warning.
+	// when its last job has arrived. It skips jobs that have a parent or steps.
 	TaskAction_TASK_ACTION_MOVE TaskAction = 2
 	// Deletes the job, unless a worker has it. Unless job_ids names them, it skips pending jobs, and
 	// suspended ones if the filter lacks `suspended`.
@@ -512,8 +511,8 @@ type Problem struct {
 	// For nodes: no_leader, member_lost, member_lagging, disk_full, disk_filling, disk_sick,
 	// data_damaged, slow_sync, link_broken, clock_offset, standby_unprotected, node_open,
 	// file_damaged, start_blocked or log_lines_dropped. For the cluster: one_disk, voters_split,
-	// standby_removed, second_cluster, token_expiring or tokens_differ. For the placement of shards:
-	// last_replica, replicas_missing or zone_majority. More may be added.
+	// standby_removed, second_cluster, raise_waits, token_expiring or tokens_differ. For the
+	// placement of shards: last_replica, replicas_missing or zone_majority. More may be added.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// How urgent it is.
 	Severity ProblemSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=holdfast.manage.v1.ProblemSeverity" json:"severity,omitempty"`
@@ -1732,23 +1731,22 @@ type TaskSpec struct {
 	// The maximum number of jobs to change per second. 0..100000. Default and 0: 5000.
 	JobsPerSecond uint32 `protobuf:"varint,7,opt,name=jobs_per_second,json=jobsPerSecond,proto3" json:"jobs_per_second,omitempty"`
 	// Only with MOVE. True: sends each dead letter back to the queue of its Job.origin, and skips
-	// other jobs. Requires feature level 6. Default: false.
+	// other jobs. Default: false.
 	ToOrigin bool `protobuf:"varint,8,opt,name=to_origin,json=toOrigin,proto3" json:"to_origin,omitempty"`
 	// With to_origin: the queues that the creator may enqueue to, as a comma-separated list of names
 	// and prefixes. Letters from other queues are skipped. Only the server uses it: it is
 	// ignored in requests, and empty in answers.
 	OriginScope string `protobuf:"bytes,9,opt,name=origin_scope,json=originScope,proto3" json:"origin_scope,omitempty"`
 	// Only with MOVE. True: the jobs lose their Job.origin, and get the target's ttl from their
-	// arrival. Default: false. Requires feature level 6.
+	// arrival. Default: false.
 	AsNew bool `protobuf:"varint,10,opt,name=as_new,json=asNew,proto3" json:"as_new,omitempty"`
 	// Only with MOVE. True: StartTask fails with TASK_RUNNING while another move out of the queue
-	// runs. Default: false. Requires feature level 6.
+	// runs. Default: false.
 	Exclusive bool `protobuf:"varint,11,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	// Only with MOVE. True: creates no queue, and the task fails if its target is missing. With
 	// to_origin, a job that cannot go back stays, and the task fails after it has moved the others.
 	// With as_new and group_runs, a job stays if an earlier one of its group is reserved or was left
-	// behind. Jobs on their way to a queue that is deleted come back. Default: false. Requires
-	// feature level 6.
+	// behind. Jobs on their way to a queue that is deleted come back. Default: false.
 	Strict bool `protobuf:"varint,12,opt,name=strict,proto3" json:"strict,omitempty"`
 	// True: a retry or a move to the origin also takes jobs whose dedup key a waiting or running job
 	// has. The server sets it if StartTask accepts the guard kick_doubles_job, and ignores it in
@@ -1971,9 +1969,8 @@ type Task struct {
 	Error string `protobuf:"bytes,11,opt,name=error,proto3" json:"error,omitempty"`
 	// Where it continues. Opaque.
 	Cursor string `protobuf:"bytes,12,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// A warning for the task's creator. It explains why the task left jobs in the queue. Below
-	// feature level 6, it also warns that a move copies each job before deleting it, so a crash, a
-	// worker or a backup can come between the two. Empty: none.
+	// A warning for the task's creator. It explains, for example, why the task left jobs in the
+	// queue. Empty: none.
 	Warning string `protobuf:"bytes,13,opt,name=warning,proto3" json:"warning,omitempty"`
 	// Why a strict move failed or will fail, as the name of a holdfast.v1.ErrorReason:
 	// QUEUE_NOT_FOUND for a target, NOT_PERMITTED for an origin, INVALID_FIELD for a job without one
@@ -2486,11 +2483,11 @@ type ListNodeWorkersResponse struct {
 	List *ListWorkersResponse `protobuf:"bytes,1,opt,name=list,proto3" json:"list,omitempty"`
 	// One for each lease, in order. Empty where the node does not know the worker.
 	Holders []*holdfastv1.JobHolder `protobuf:"bytes,2,rep,name=holders,proto3" json:"holders,omitempty"`
-	// Unset: the request did not ask for them, or the node is older.
+	// Unset: the request did not ask for them.
 	Waits *NodeWaits `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`
 	// The log of `log_of`. Unset: the node has none.
 	Log *holdfastv1.JobLog `protobuf:"bytes,4,opt,name=log,proto3" json:"log,omitempty"`
-	// As `holders`, with the state of each worker, but not its queues. Older nodes send none.
+	// As `holders`, with the state of each worker, but not its queues.
 	Workers       []*Worker `protobuf:"bytes,5,rep,name=workers,proto3" json:"workers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

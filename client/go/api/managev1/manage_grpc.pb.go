@@ -81,14 +81,13 @@ type ManageClient interface {
 	// Options: permission=inspect queue_field=source_queue read_only
 	ListTransitJobs(ctx context.Context, in *ListTransitJobsRequest, opts ...grpc.CallOption) (*ListTransitJobsResponse, error)
 	// Deletes jobs in transit. A deleted job never arrives. Needs the permission for both queues.
-	// Further codes: UNAVAILABLE while the target's shard cannot say which jobs have arrived,
-	// FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW below level 7. Idempotency: safe to repeat.
+	// Further codes: UNAVAILABLE while the target's shard cannot say which jobs have arrived.
+	// Idempotency: safe to repeat.
 	// Options: permission=manage queue_field=source_queue
 	DeleteTransitJobs(ctx context.Context, in *DeleteTransitJobsRequest, opts ...grpc.CallOption) (*DeleteTransitJobsResponse, error)
 	// Starts to retry, move or delete many jobs. The task is replicated, so it survives the caller
 	// and the loss of a node. Further codes: NOT_FOUND with QUEUE_NOT_FOUND, RESOURCE_EXHAUSTED with
-	// TOO_MANY_TASKS, FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW below level 5. Idempotency: with
-	// a request_id.
+	// TOO_MANY_TASKS. Idempotency: with a request_id.
 	// Options: permission=manage queue_field=spec.queue
 	StartTask(ctx context.Context, in *StartTaskRequest, opts ...grpc.CallOption) (*Task, error)
 	// Reads one task. Further codes: NOT_FOUND with TASK_NOT_FOUND. Idempotency: a read.
@@ -296,14 +295,13 @@ type ManageServer interface {
 	// Options: permission=inspect queue_field=source_queue read_only
 	ListTransitJobs(context.Context, *ListTransitJobsRequest) (*ListTransitJobsResponse, error)
 	// Deletes jobs in transit. A deleted job never arrives. Needs the permission for both queues.
-	// Further codes: UNAVAILABLE while the target's shard cannot say which jobs have arrived,
-	// FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW below level 7. Idempotency: safe to repeat.
+	// Further codes: UNAVAILABLE while the target's shard cannot say which jobs have arrived.
+	// Idempotency: safe to repeat.
 	// Options: permission=manage queue_field=source_queue
 	DeleteTransitJobs(context.Context, *DeleteTransitJobsRequest) (*DeleteTransitJobsResponse, error)
 	// Starts to retry, move or delete many jobs. The task is replicated, so it survives the caller
 	// and the loss of a node. Further codes: NOT_FOUND with QUEUE_NOT_FOUND, RESOURCE_EXHAUSTED with
-	// TOO_MANY_TASKS, FAILED_PRECONDITION with FEATURE_LEVEL_TOO_LOW below level 5. Idempotency: with
-	// a request_id.
+	// TOO_MANY_TASKS. Idempotency: with a request_id.
 	// Options: permission=manage queue_field=spec.queue
 	StartTask(context.Context, *StartTaskRequest) (*Task, error)
 	// Reads one task. Further codes: NOT_FOUND with TASK_NOT_FOUND. Idempotency: a read.

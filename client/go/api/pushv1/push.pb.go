@@ -88,7 +88,7 @@ const (
 	PushPace_PUSH_PACE_UNSPECIFIED PushPace = 0
 	// One at first, and up to `concurrency` while the responses stay quick.
 	PushPace_PUSH_PACE_ADAPTIVE PushPace = 1
-	// The whole `concurrency`, unless the subscriber is down or on hold. Needs feature level 8.
+	// The whole `concurrency`, unless the subscriber is down or on hold.
 	PushPace_PUSH_PACE_FIXED PushPace = 2
 )
 
@@ -220,7 +220,7 @@ type Subscriber struct {
 	Secrets []*PushSecret `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty"`
 	// At most 8 conditions, each on another attribute. The subscriber gets only the jobs that meet
 	// all of them. A job that no subscriber wants is done, or buried if its queue was a work queue
-	// (see docs/topics.md). Empty: all jobs. Needs feature level 7.
+	// (see docs/topics.md). Empty: all jobs.
 	Match         []*AttributeMatch `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -497,15 +497,14 @@ type PushSettings struct {
 	// If set, the queue pushes as IronMQ does: with its headers and a message's push headers, and
 	// with exact retry delays. UpdatePush changes it only if update_mask names it.
 	Ironmq *IronMqQueue `protobuf:"bytes,9,opt,name=ironmq,proto3" json:"ironmq,omitempty"`
-	// True: requests have a header Holdfast-Attribute-NAME for each attribute of the job. Needs
-	// feature level 7.
+	// True: requests have a header Holdfast-Attribute-NAME for each attribute of the job.
 	SendAttributes bool `protobuf:"varint,10,opt,name=send_attributes,json=sendAttributes,proto3" json:"send_attributes,omitempty"`
 	// HTTP statuses that end a subscriber's attempts at a job at once, such as 410. Each is 300..599.
-	// The server sorts them and drops repeats. Default: none. Needs feature level 7.
+	// The server sorts them and drops repeats. Default: none.
 	NoRetryStatuses []uint32 `protobuf:"varint,11,rep,packed,name=no_retry_statuses,json=noRetryStatuses,proto3" json:"no_retry_statuses,omitempty"`
 	// True: each subscriber with a URL has its own secrets, and `secrets` signs nothing. When this is
 	// turned on, the queue's secrets still sign for its existing subscribers for 24 hours. When it is
-	// turned off, the subscribers' secrets are forgotten. Needs feature level 7.
+	// turned off, the subscribers' secrets are forgotten.
 	SecretPerSubscriber bool `protobuf:"varint,12,opt,name=secret_per_subscriber,json=secretPerSubscriber,proto3" json:"secret_per_subscriber,omitempty"`
 	// How the node uses `concurrency`. Default: adaptive. Responses set it only if it is fixed.
 	Pace          PushPace `protobuf:"varint,13,opt,name=pace,proto3,enum=holdfast.push.v1.PushPace" json:"pace,omitempty"`
@@ -1096,8 +1095,7 @@ type GetPushResponse struct {
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	// With show_activity: one for each subscriber with a URL. Empty if the shard's leader is silent.
 	Activities []*SubscriberActivity `protobuf:"bytes,3,rep,name=activities,proto3" json:"activities,omitempty"`
-	// With show_activity: how far the subscribers are. Unset if the jobs could not be read, or the
-	// server is older than this field.
+	// With show_activity: how far the subscribers are. Unset if the jobs could not be read.
 	Progress      *PushProgress `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

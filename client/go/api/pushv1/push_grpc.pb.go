@@ -39,7 +39,7 @@ const (
 // to each subscriber separately. From feature level 10, no worker gets its jobs while it has
 // subscribers.
 //
-// Errors carry the same details as those of holdfast.v1. Changes need feature level 6.
+// Errors carry the same details as those of holdfast.v1.
 type PushClient interface {
 	// Turns pushing on or changes its settings, and creates the queue if necessary. The first call
 	// makes a random secret, unless it gives one. The caller also needs the permission to work on the
@@ -196,7 +196,7 @@ func (c *pushClient) AckPush(ctx context.Context, in *AckPushRequest, opts ...gr
 // to each subscriber separately. From feature level 10, no worker gets its jobs while it has
 // subscribers.
 //
-// Errors carry the same details as those of holdfast.v1. Changes need feature level 6.
+// Errors carry the same details as those of holdfast.v1.
 type PushServer interface {
 	// Turns pushing on or changes its settings, and creates the queue if necessary. The first call
 	// makes a random secret, unless it gives one. The caller also needs the permission to work on the

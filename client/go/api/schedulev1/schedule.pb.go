@@ -94,7 +94,7 @@ type Timing struct {
 	// Ticks at every multiple of this interval since start_time. Whole milliseconds, 1 s..366 days.
 	Every *durationpb.Duration `protobuf:"bytes,3,opt,name=every,proto3" json:"every,omitempty"`
 	// Only with `every`: the first tick, in the years 1970..2199, cut to milliseconds. Ticks that lie
-	// before the schedule is saved do not run. Requires feature level 6. Unset: the start of 1970.
+	// before the schedule is saved do not run. Unset: the start of 1970.
 	StartTime     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -189,9 +189,9 @@ type Schedule struct {
 	SkippedCount uint64 `protobuf:"varint,13,opt,name=skipped_count,json=skippedCount,proto3" json:"skipped_count,omitempty"`
 	// As in PutScheduleRequest. Always set.
 	Grace *durationpb.Duration `protobuf:"bytes,14,opt,name=grace,proto3" json:"grace,omitempty"`
-	// True if the job's dedup_key was saved without a scope, at feature level 8 or later. Its
-	// dedup_scope then reads as WINDOW. Clear that before you save the job again, so that the key
-	// still names each job until it has finished.
+	// True if the job's dedup_key was saved without a scope. Its dedup_scope then reads as WINDOW.
+	// Clear that before you save the job again, so that the key still names each job until it has
+	// finished.
 	DedupScopeOmitted bool `protobuf:"varint,15,opt,name=dedup_scope_omitted,json=dedupScopeOmitted,proto3" json:"dedup_scope_omitted,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache

@@ -37,7 +37,6 @@ const (
 // A schedule enqueues one job at each of its ticks. Its queue and its name identify it.
 //
 // Errors carry the same details as those of holdfast.v1. NOT_FOUND: there is no such schedule.
-// Changes need feature level 5.
 type SchedulesClient interface {
 	// Creates a schedule or replaces its definition, and creates the queue if necessary. An existing
 	// schedule keeps its counters and stays paused if it was. It also keeps its next tick, unless
@@ -174,7 +173,6 @@ func (c *schedulesClient) PreviewSchedule(ctx context.Context, in *PreviewSchedu
 // A schedule enqueues one job at each of its ticks. Its queue and its name identify it.
 //
 // Errors carry the same details as those of holdfast.v1. NOT_FOUND: there is no such schedule.
-// Changes need feature level 5.
 type SchedulesServer interface {
 	// Creates a schedule or replaces its definition, and creates the queue if necessary. An existing
 	// schedule keeps its counters and stays paused if it was. It also keeps its next tick, unless
