@@ -158,8 +158,7 @@ void LeaderClient::SetFailingNodes(const std::set<NodeId>& nodes) {
 
 void LeaderClient::FollowRole() {
   ShardRole role = given_role_;
-  if (failing_.contains(parts_.holders->node()) && level() >= kLevelOfPlacement &&
-      !MutantIs(Mutant::kSickNodeReadsItself)) {
+  if (failing_.contains(parts_.holders->node()) && !MutantIs(Mutant::kSickNodeReadsItself)) {
     role.is_placed = true;
     role.has_copy = false;
   }
