@@ -59,7 +59,6 @@ cc_binary(
         "//base",
         "//base:pure",
         "//proto/holdfast/v1",
-        "//queue",
         "//tests/cluster",
         "//tests/support",
         "@absl",

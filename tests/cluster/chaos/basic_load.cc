@@ -350,13 +350,6 @@ BasicLoad::BasicLoad(std::vector<std::string> addresses, bool is_gentle)
 BasicLoad::~BasicLoad() = default;
 
 absl::Status BasicLoad::Start() {
-  grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
-  basic::v1::DeleteResponse response;
-  if (OpenBasicStub(addresses_.front())->Delete(&context, {}, &response).error_code() ==
-      grpc::UNIMPLEMENTED) {
-    return absl::FailedPreconditionError("this version has no basic API");
-  }
   const StopSignal never;
   PatientClient client(addresses_, &never);
   for (const BasicWorkerKind kind : kBasicWorkers) {

@@ -33,7 +33,7 @@ class BasicLoad {
   BasicLoad(std::vector<std::string> addresses, bool is_gentle);
   ~BasicLoad();
 
-  // Creates the queues and starts the clients. FAILED_PRECONDITION: the nodes have no basic API.
+  // Creates the queues and starts the clients.
   absl::Status Start();
   // Stops the producers, and gives all jobs time to finish. REQUIRES: the cluster is healthy.
   Result Finish();

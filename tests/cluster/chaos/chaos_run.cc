@@ -114,92 +114,37 @@ class Life {
         .one_attempt = options_.one_attempt,
         .clocks_step = std::any_of(faults_.begin(), faults_.end(), steps_clock)});
     RETURN_IF_ERROR(features_->Start());
-    RETURN_IF_ERROR(StartBasicWorkers());
-    // The other loads fail jobs and let leases expire.
-    if (options_.one_attempt) return absl::OkStatus();
-    RETURN_IF_ERROR(StartGroups());
-    RETURN_IF_ERROR(StartResults());
-    RETURN_IF_ERROR(StartPushes());
-    RETURN_IF_ERROR(StartSqs());
-    RETURN_IF_ERROR(StartWorkflows());
-    return StartTravels();
-  }
-
-  absl::Status StartBasicWorkers() {
     basic_ = std::make_unique<BasicLoad>(cluster_->Addresses(), options_.one_attempt);
-    absl::Status status = basic_->Start();
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: basic workers: " << status.message() << std::endl;
-    return absl::OkStatus();
+    RETURN_IF_ERROR(basic_->Start());
+    // The other loads fail jobs and let leases expire.
+    return options_.one_attempt ? absl::OkStatus() : StartFailingLoads();
   }
 
-  absl::Status StartGroups() {
+  absl::Status StartFailingLoads() {
     groups_ = std::make_unique<GroupLoad>(
         GroupLoad::Options{.addresses = cluster_->Addresses(), .seed = random_.Next()});
-    absl::Status status = groups_->Start();
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: ordered groups: " << status.message() << std::endl;
-    groups_.reset();
-    return absl::OkStatus();
-  }
-
-  absl::Status StartResults() {
+    RETURN_IF_ERROR(groups_->Start());
     results_ = std::make_unique<ResultLoad>(cluster_->Addresses(), random_.Next());
-    absl::Status status = results_->Start();
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: results and waiters: " << status.message() << std::endl;
-    results_.reset();
-    return absl::OkStatus();
-  }
-
-  absl::Status StartPushes() {
-    absl::Status status = absl::FailedPreconditionError("this version has no push");
-    if (!cluster_options_.arguments.empty()) {
-      ASSIGN_OR_RETURN(LoopbackPort port, cluster_->network().ListenOnLoopback());
-      pushes_ = std::make_unique<PushLoad>(cluster_->Addresses(), std::move(port), random_.Next());
-      status = pushes_->Start();
-    }
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: push queues: " << status.message() << std::endl;
-    pushes_.reset();
-    return absl::OkStatus();
-  }
-
-  absl::Status StartSqs() {
-    if (!cluster_options_.serves_sqs) {
-      std::cout << "SKIPPED: SQS: this version has no such port" << std::endl;
-      return absl::OkStatus();
-    }
+    RETURN_IF_ERROR(results_->Start());
+    ASSIGN_OR_RETURN(LoopbackPort port, cluster_->network().ListenOnLoopback());
+    pushes_ = std::make_unique<PushLoad>(cluster_->Addresses(), std::move(port), random_.Next());
+    RETURN_IF_ERROR(pushes_->Start());
     sqs_ = std::make_unique<SqsLoad>(cluster_->network().sqs_addresses(), random_.Next());
-    return sqs_->Start();
-  }
-
-  absl::Status StartTravels() {
-    travels_ = std::make_unique<TravelLoad>(
-        TravelLoad::Options{.addresses = cluster_->Addresses(),
-                            .binary = options_.binary,
-                            .directory = cluster_options_.directory + "/backups",
-                            .shards = static_cast<uint64_t>(options_.shards),
-                            .seed = random_.Next()});
-    absl::Status status = travels_->Start();
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: travelling jobs: " << status.message() << std::endl;
-    travels_.reset();
-    return absl::OkStatus();
-  }
-
-  absl::Status StartWorkflows() {
+    RETURN_IF_ERROR(sqs_->Start());
     workflows_ = std::make_unique<WorkflowLoad>(
         WorkflowLoad::Options{.addresses = cluster_->Addresses(),
                               .binary = options_.binary,
                               .directory = cluster_options_.directory + "/backups/workflows",
                               .shards = static_cast<uint32_t>(options_.shards),
                               .seed = random_.Next()});
-    absl::Status status = workflows_->Start();
-    if (!absl::IsFailedPrecondition(status)) return status;
-    std::cout << "SKIPPED: workflows: " << status.message() << std::endl;
-    workflows_.reset();
-    return absl::OkStatus();
+    RETURN_IF_ERROR(workflows_->Start());
+    travels_ = std::make_unique<TravelLoad>(
+        TravelLoad::Options{.addresses = cluster_->Addresses(),
+                            .binary = options_.binary,
+                            .directory = cluster_options_.directory + "/backups",
+                            .shards = static_cast<uint64_t>(options_.shards),
+                            .seed = random_.Next()});
+    return travels_->Start();
   }
 
   absl::Status FinishFeatures() {
@@ -436,8 +381,6 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
   all.nodes = options.nodes;
   all.replicas = options.replicas;
   all.one_attempt = options.one_attempt;
-  ASSIGN_OR_RETURN(const auto push_arguments, ArgumentsForPushLoad(options.binary));
-  ASSIGN_OR_RETURN(const bool has_sqs, HasServeFlag(options.binary, "--listen-sqs"));
   const absl::Time end = absl::Now() + options.length;
   do {
     ClusterOptions cluster;
@@ -445,8 +388,8 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     cluster.preload = options.preload;
     cluster.faults_library = options.faults_library;
     cluster.directory = absl::StrCat(options.directory, "/cluster", all.clusters);
-    cluster.arguments = push_arguments;
-    cluster.serves_sqs = has_sqs;
+    cluster.arguments = {"--push-allow", "127.0.0.1"};  // the receiver of PushLoad
+    cluster.serves_sqs = true;
     cluster.network = options.network;
     cluster.nodes = options.nodes;
     cluster.shards = options.shards;

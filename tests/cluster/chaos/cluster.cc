@@ -20,7 +20,6 @@
 #include "absl/time/clock.h"
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "base/testing/wait.h"
 #include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
@@ -44,15 +43,6 @@ std::string End(const std::string& text) {
 }
 
 }  // namespace
-
-absl::StatusOr<bool> HasServeFlag(const std::string& binary, const char* flag) {
-  const TemporaryDirectory directory;
-  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process,
-                   Process::Start({.command = {binary, "serve", "--help"},
-                                   .log_path = directory.path() + "/log"}));
-  RETURN_IF_ERROR(process->Wait(kWaitPatience).status());
-  return absl::StrContains(process->Log(), flag);
-}
 
 Cluster::Cluster(const ClusterOptions& options, std::unique_ptr<Network> network)
     : options_(options),

@@ -54,9 +54,6 @@ struct ClusterOptions {
   std::string faults_library = {};  // libfaults.so. REQUIRES: no `preload`.
 };
 
-// Whether this version's `holdfast serve` has the flag. Errors: of running it.
-absl::StatusOr<bool> HasServeFlag(const std::string& binary, const char* flag);
-
 // Nodes count from 0; the node id is one more.
 // Thread-safety: thread-compatible; addresses and size from any thread.
 class Cluster {

@@ -58,9 +58,7 @@ absl::Status GroupLoad::CreateQueue(const std::string& name) {
   *queue.mutable_retry_policy()->mutable_backoff_min() = ToProto(absl::Milliseconds(50));
   queue.mutable_retry_policy()->set_multiplier_percent(100);
   request.mutable_update_mask()->add_paths("*");
-  ASSIGN_OR_RETURN(const auto answer, client_.Call(&v1::Holdfast::Stub::UpdateQueue, request));
-  if (answer.group_max_reserved() == 1) return absl::OkStatus();
-  return absl::FailedPreconditionError("this version ignores the options of groups");
+  return client_.Call(&v1::Holdfast::Stub::UpdateQueue, request).status();
 }
 
 void GroupLoad::Produce() {

@@ -57,7 +57,6 @@ class GroupLoad {
   GroupLoad& operator=(const GroupLoad&) = delete;
 
   // Creates the queues and starts the clients. REQUIRES: the cluster is healthy.
-  // FAILED_PRECONDITION: its version or its feature level has no groups. Others: of the calls.
   absl::Status Start();
   // Acknowledged deletes so far.
   uint64_t deleted() const { return deleted_.load(); }

@@ -12,7 +12,6 @@
 #include "client/duration.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "tests/cluster/chaos/cluster.h"
 
 namespace holdfast::testing {
 namespace {
@@ -23,12 +22,6 @@ constexpr int kPushedJobsPerCall = 3;
 constexpr uint64_t kPushedBacklogMax = 100;  // of each queue, which refuses more jobs
 
 }  // namespace
-
-absl::StatusOr<std::vector<std::string>> ArgumentsForPushLoad(const std::string& binary) {
-  ASSIGN_OR_RETURN(const bool has_push, HasServeFlag(binary, "--push-allow"));
-  if (!has_push) return std::vector<std::string>();
-  return std::vector<std::string>{"--push-allow", "127.0.0.1"};
-}
 
 PushLoad::PushLoad(const std::vector<std::string>& addresses, LoopbackPort port, uint64_t seed)
     : port_(port.number),
@@ -63,10 +56,9 @@ absl::Status PushLoad::CreateQueue(const std::string& name) {
     request.mutable_settings()->add_subscribers()->set_url(
         absl::StrCat("http://127.0.0.1:", port_, "/", path));
   }
-  const absl::Status status =
-      client_.CallPath<push::v1::UpdatePushResponse>("/holdfast.push.v1.Push/UpdatePush", request)
-          .status();
-  return absl::IsUnimplemented(status) ? absl::FailedPreconditionError(status.message()) : status;
+  return client_
+      .CallPath<push::v1::UpdatePushResponse>("/holdfast.push.v1.Push/UpdatePush", request)
+      .status();
 }
 
 void PushLoad::Produce() {

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "tests/cluster/chaos/network.h"
 #include "tests/cluster/chaos/patient_client.h"
 #include "tests/cluster/chaos/push_checkers.h"
@@ -28,10 +27,6 @@ namespace holdfast::testing {
 // Keys of PushLoad::Result::checked.
 inline constexpr char kPushedJobsChecked[] = "pushed jobs";
 inline constexpr char kReturnedEventsChecked[] = "pushed events that were sent back";
-
-// The arguments with which a node may connect to the receiver. Empty: this `holdfast` has no push.
-// Errors: it could not be run.
-absl::StatusOr<std::vector<std::string>> ArgumentsForPushLoad(const std::string& binary);
 
 class PushLoad {
  public:
@@ -47,7 +42,6 @@ class PushLoad {
   PushLoad& operator=(const PushLoad&) = delete;
 
   // Creates the queues and starts the producer. REQUIRES: the cluster is healthy.
-  // FAILED_PRECONDITION: its feature level has no push. Others: of the calls.
   absl::Status Start();
   // Stops the producer, lets the queues drain, and checks the history.
   // REQUIRES: started, and the cluster is healthy.

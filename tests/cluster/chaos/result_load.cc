@@ -85,10 +85,7 @@ absl::Status ResultLoad::Start() {
     *queue.mutable_retry_policy()->mutable_backoff_min() = ToProto(absl::Milliseconds(50));
     queue.mutable_retry_policy()->set_multiplier_percent(100);
     request.mutable_update_mask()->add_paths("*");
-    ASSIGN_OR_RETURN(const auto answer, client_.Call(&v1::Holdfast::Stub::UpdateQueue, request));
-    if (answer.keep_finished().seconds() != queue.keep_finished().seconds()) {
-      return absl::FailedPreconditionError("this version ignores keep_finished");
-    }
+    RETURN_IF_ERROR(client_.Call(&v1::Holdfast::Stub::UpdateQueue, request).status());
   }
   for (int i = 0; i < kResultCallers; ++i) {
     callers_.push_back(std::async(std::launch::async, &ResultLoad::Call, this, random_.Next()));

@@ -48,7 +48,6 @@ class ResultLoad {
   ResultLoad& operator=(const ResultLoad&) = delete;
 
   // Creates the queues and starts the clients. REQUIRES: the cluster is healthy.
-  // FAILED_PRECONDITION: its version or its feature level keeps no records. Others: of the calls.
   absl::Status Start();
   // Lets the waits end, reads all records again, and checks the history.
   // REQUIRES: started, and the cluster is healthy.

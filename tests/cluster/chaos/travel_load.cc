@@ -100,9 +100,7 @@ absl::Status TravelLoad::CreateQueue(const std::string& name) {
   }
   if (name != kDeadLetterQueue) queue.set_dead_letter_queue(kDeadLetterQueue);
   request.mutable_update_mask()->add_paths("*");
-  ASSIGN_OR_RETURN(const auto answer, client_.Call(&v1::Holdfast::Stub::UpdateQueue, request));
-  if (answer.dead_letter_queue() == queue.dead_letter_queue()) return absl::OkStatus();
-  return absl::FailedPreconditionError("this version ignores a dead letter queue");
+  return client_.Call(&v1::Holdfast::Stub::UpdateQueue, request).status();
 }
 
 void TravelLoad::StartRounds(absl::Duration pause, std::function<void(uint64_t, Prng*)> round) {

@@ -52,7 +52,6 @@ class TravelLoad {
   TravelLoad& operator=(const TravelLoad&) = delete;
 
   // Creates the queues and starts the clients. REQUIRES: the cluster is healthy.
-  // FAILED_PRECONDITION: its version or its feature level has no outbox. Others: of the calls.
   absl::Status Start();
   // Begins no more work, and does not wait. The workers go on.
   void StopProducing() { stop_producers_.Set(); }

@@ -14,7 +14,6 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
-#include "queue/model/feature_level.h"
 #include "tests/cluster/chaos/clock_steps.h"
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/duration_probes.h"
@@ -69,12 +68,6 @@ class UpgradeRun {
     const auto roll_to = [this](const std::string& binary) {
       return [this, &binary]() -> absl::Status {
         cluster_->UseBinary(binary);
-        // Version 0.1.0 gives the kernel deadlines from the faked clock, so its stop would hang.
-        if (options_.clock_ahead_hours != 0 && &binary == &options_.new_binary) {
-          cluster_->Kill({0});
-          RETURN_IF_ERROR(cluster_->Start(0));
-          RETURN_IF_ERROR(cluster_->AwaitReady(0, kReadyWithin));
-        }
         RETURN_IF_ERROR(cluster_->RestartInTurn(cluster_->All(), kReadyWithin));
         return cluster_->AwaitHealthy(kReadyWithin);
       };
@@ -85,7 +78,6 @@ class UpgradeRun {
     RETURN_IF_ERROR(Step("rolling downgrade", roll_to(older)));
     RETURN_IF_ERROR(Step("old build again", load));
     RETURN_IF_ERROR(Step("rolling upgrade again", roll_to(newer)));
-    if (CanPlace()) RETURN_IF_ERROR(RequireEarlyPlacementRefused());
     RETURN_IF_ERROR(Step("holdfast cluster upgrade", [this] { return RaiseLevel(); }));
     DurationProbes probes(cluster_->Addresses());
     RETURN_IF_ERROR(Step("new build, new level", load));
@@ -123,21 +115,6 @@ class UpgradeRun {
   absl::Status RaiseLevel() {
     return cluster_->Retry("the level does not rise", kEndsWithin,
                            [this] { return cluster_->RunCommand({"upgrade"}); });
-  }
-
-  absl::Status RequireEarlyPlacementRefused() {
-    uint32_t level = 0;
-    RETURN_IF_ERROR(cluster_->Retry("the level is not known", kEndsWithin, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(const v1::ClusterView view, cluster_->AskMembers(0));
-      level = view.feature_level();
-      return absl::OkStatus();
-    }));
-    if (level >= kLevelOfPlacement.value()) return absl::OkStatus();
-    const absl::Status status = cluster_->SetReplicas(kReplicas);
-    if (absl::StrContains(status.message(), "cluster upgrade")) return absl::OkStatus();
-    verdict_.violations.push_back(
-        {"the old level refuses a number of replicas, and says what to do", status.ToString()});
-    return absl::OkStatus();
   }
 
   absl::Status RequireNoPlacement() {
@@ -203,9 +180,7 @@ class UpgradeRun {
     RETURN_IF_ERROR(cluster_->Start(node));
     ASSIGN_OR_RETURN(const Exit exit, cluster_->process(node)->Wait(kEndsWithin));
     verdict_.refusal = cluster_->process(node)->Log();
-    // The first release knows no feature levels, and speaks of a format.
-    const bool names_cause = absl::StrContains(verdict_.refusal, "format") ||
-                             absl::StrContains(verdict_.refusal, "has feature level");
+    const bool names_cause = absl::StrContains(verdict_.refusal, "has feature level");
     if (exit.signalled || exit.code == 0 || !names_cause) {
       verdict_.violations.push_back(
           {"the old build refuses a directory of the new level",

@@ -59,43 +59,6 @@ absl::Status CancelFlowRoot(uint64_t id, PatientClient* client) {
   return client->Call(&v1::Holdfast::Stub::DeleteJobs, request).status();
 }
 
-bool LacksFlowFeature(const absl::Status& status) {
-  return absl::IsUnimplemented(status) || DetailsOf(status).reason == "FEATURE_LEVEL_TOO_LOW";
-}
-
-// REQUIRES: `queue` has no workers.
-absl::StatusOr<bool> HasFlowWaits(const std::string& queue, PatientClient* client) {
-  ASSIGN_OR_RETURN(const uint64_t id, StartFlowRoot(FlowTask(), {{queue}, "", ""}, client));
-  v1::SendMessageRequest request;
-  request.set_job_id(id);
-  request.set_name("probe");
-  const absl::Status sent = client->Call(&v1::Holdfast::Stub::SendMessage, request).status();
-  RETURN_IF_ERROR(CancelFlowRoot(id, client));
-  if (!sent.ok() && !LacksFlowFeature(sent)) return sent;
-  return sent.ok();
-}
-
-// FAILED_PRECONDITION: the cluster has no workflows. REQUIRES: `queue` has no workers.
-absl::Status RequireWorkflows(const std::string& queue, PatientClient* client) {
-  // The lease is invalid, so nothing is stored. A real id keeps the call in the shard of `queue`.
-  ASSIGN_OR_RETURN(const uint64_t id, StartFlowRoot(FlowTask(), {{queue}, "", ""}, client));
-  v1::AddStepsRequest request;
-  request.set_request_id(MakeRequestId());
-  request.mutable_lease()->set_job_id(id);
-  request.mutable_lease()->set_token(1);
-  v1::Step& step = *request.add_steps();
-  step.set_kind(v1::STEP_KIND_VALUE);
-  step.set_name("probe");
-  const auto response = client->Call(&v1::Holdfast::Stub::AddSteps, request);
-  const absl::Status status =
-      response.ok() ? FromRpcStatus(response->results(0).error()) : response.status();
-  RETURN_IF_ERROR(CancelFlowRoot(id, client));
-  if (LacksFlowFeature(status)) {
-    return absl::FailedPreconditionError("the cluster is below feature level 7");
-  }
-  return response.status();
-}
-
 absl::StatusOr<v1::QueueCounts> CountsOfFlowQueue(const std::string& name, PatientClient* client) {
   v1::GetQueueRequest request;
   request.set_name(name);
@@ -147,8 +110,6 @@ std::vector<std::string> WorkflowLoad::AllQueues() const {
 }
 
 absl::Status WorkflowLoad::Start() {
-  RETURN_IF_ERROR(RequireWorkflows("flow.probe", &client_));
-  ASSIGN_OR_RETURN(has_waits_, HasFlowWaits("flow.probe", &client_));
   std::vector<std::string> names = AllQueues();
   names.emplace_back(kFlowCleanupQueue);
   for (const std::string& name : names) {
@@ -165,8 +126,7 @@ absl::Status WorkflowLoad::Start() {
   for (int i = 0; i <= kFlowWorkers; ++i) {
     std::vector<std::string> addresses = options_.addresses;
     random_.Shuffle(&addresses);
-    const auto library =
-        has_waits_ && i > 1 ? FlowWorker::Library::kNew : FlowWorker::Library::kOld;
+    const auto library = i > 1 ? FlowWorker::Library::kNew : FlowWorker::Library::kOld;
     workers_.emplace_back([this, addresses, library, approves = i == 0, seed = random_.Next()] {
       PatientClient client(addresses, &stop_workers_);
       FlowWorker worker(queues_, seed, &client, &log_);
@@ -182,9 +142,8 @@ void WorkflowLoad::Produce(uint64_t seed) {
   Prng random(seed);
   PatientClient client(options_.addresses, &stop_producer_);
   while (!stop_producer_.WaitFor(kFlowRootsApart)) {
-    const FlowTask root = {.seed = random.Next(),
-                           .is_doomed = random.Chance(1, 6),
-                           .has_waits = has_waits_ && random.Chance(2, 3)};
+    const FlowTask root = {
+        .seed = random.Next(), .is_doomed = random.Chance(1, 6), .has_waits = random.Chance(2, 3)};
     const absl::StatusOr<uint64_t> id = StartFlowRoot(root, queues_, &client);
     if (!id.ok()) continue;
     acknowledged_.insert(*id);
@@ -311,8 +270,6 @@ absl::Status RunOneWorkflow(const std::vector<std::string>& addresses, const Flo
                             absl::Duration within) {
   const StopSignal never;
   PatientClient client(addresses, &never);
-  const absl::Status available = RequireWorkflows(queues.ignored, &client);
-  if (!available.ok()) return absl::IsFailedPrecondition(available) ? absl::OkStatus() : available;
   v1::PeekRequest peek;
   ASSIGN_OR_RETURN(const uint64_t id, StartFlowRoot(FlowAcrossQueues(queues), queues, &client));
   peek.set_job_id(id);

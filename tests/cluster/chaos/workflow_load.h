@@ -43,7 +43,6 @@ class WorkflowLoad {
   WorkflowLoad& operator=(const WorkflowLoad&) = delete;
 
   // Creates the queues and starts the clients. REQUIRES: the cluster is healthy.
-  // FAILED_PRECONDITION: its version or its feature level has no workflows. Others: of the calls.
   absl::Status Start();
   // Starts no more workflows, and does not wait. The workers continue.
   void StopProducing() { stop_producer_.Set(); }
@@ -73,7 +72,6 @@ class WorkflowLoad {
   const StopSignal never_;
   PatientClient client_;
   FlowLog log_;
-  bool has_waits_ = false;              // the cluster had feature level 8 at the start
   std::set<uint64_t> acknowledged_;     // ids of roots; the producer's until it is joined
   std::multiset<std::string> aborted_;  // ids of the roots that need a cleanup
   std::thread producer_;

@@ -20,7 +20,7 @@ struct FlowTask {
   uint32_t depth = 0;
   // The root will be cancelled. Nobody answers this tree's approvals, so a missed cancel shows.
   bool is_doomed = false;
-  bool has_waits = false;  // the tree needs feature level 8
+  bool has_waits = false;  // the tree has timers, messages, restarts or cleanups
 
   std::string Body() const;
   // nullopt: the body is malformed.
