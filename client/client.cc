@@ -17,7 +17,6 @@
 #include "client/hook.h"
 #include "client/joint_calls.h"
 #include "client/overlapped_call.h"
-#include "client/unknown_method.h"
 
 namespace holdfast {
 namespace {
@@ -122,31 +121,18 @@ Client::Client(const Options& options, const absl::StatusOr<std::vector<std::str
 
 absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   v1::NodeInfo info;
-  const absl::Status status =
-      Retry(MonotonicTime::Now() + options_.timeout, Repeat::kAlways,
-            [&](const Node& node, grpc::ClientContext* context) {
-              return node.admin()->GetNodeInfo(context, v1::GetNodeInfoRequest(), &info);
-            },
-            {});
+  const absl::Status status = Retry(MonotonicTime::Now() + options_.timeout, Repeat::kAlways,
+                                    [&](const Node& node, grpc::ClientContext* context) {
+                                      grpc::Status result =
+                                          node.admin()->GetNodeInfo(context, {}, &info);
+                                      // The next call needs no check then, unless the node is too
+                                      // old.
+                                      if (result.ok()) node.check()->Judge(info);
+                                      return result;
+                                    },
+                                    {.level = 0});
   if (!status.ok()) return status;
   return info;
-}
-
-grpc::Status Client::CheckNodeUnderstands(const Node& node, const char* part,
-                                          MonotonicTime deadline) {
-  if (part == nullptr) return grpc::Status::OK;
-  grpc::ClientContext context;
-  context.set_deadline(GrpcDeadline(deadline));
-  v1::NodeInfo info;
-  grpc::Status status = node.admin()->GetNodeInfo(&context, v1::GetNodeInfoRequest(), &info);
-  if (!status.ok()) return status;
-  for (const char* const older : {"0.1.", "0.2.", "0.3."}) {
-    if (!info.version().starts_with(older)) continue;
-    return grpc::Status(grpc::UNIMPLEMENTED,
-                        absl::StrCat("the node's version ", info.version(), " does not support ",
-                                     part, "; upgrade all nodes first"));
-  }
-  return grpc::Status::OK;
 }
 
 v1::Holdfast::Stub* Client::stub() {
@@ -164,15 +150,26 @@ void Client::Notice(const Node& node, const absl::Status& why, const Node& next)
 }
 
 void Client::GiveBack(const Attempt& attempt) {
-  bool sent = false;
+  Reached reached = Reached::kNothing;
   Try(*nodes_.current()->Connection(), MonotonicTime::Now() + kGiveBackWithin, Repeat::kAlways,
-      attempt, {}, &sent)
+      attempt, {}, &reached)
       .IgnoreError();
 }
 
+absl::Status Client::CheckNode(const Node& node, MonotonicTime deadline, uint32_t level) {
+  if (node.check()->HasPassed(level)) return absl::OkStatus();
+  const absl::Duration patience = latency_.Limit(kConnectWithin);
+  const MonotonicTime limit = MonotonicTime::Now() + patience;
+  if (limit >= deadline || !nodes_.HasOtherThan(node)) return node.CheckVersion(deadline, level);
+  absl::Status status = node.CheckVersion(limit, level);
+  if (!absl::IsDeadlineExceeded(status)) return status;
+  latency_.Observe(patience);  // all nodes may be slow, so the next one gets longer
+  return absl::UnavailableError(
+      absl::StrCat("no response within ", absl::FormatDuration(patience)));
+}
+
 absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat,
-                         const Attempt& attempt, const Routing& routing, bool* sent) {
-  *sent = false;
+                         const Attempt& attempt, const Routing& routing, Reached* reached) {
   if (nodes_.size() > 1 || repeat == Repeat::kIfNothingWasDone) {
     const absl::Duration patience = std::min(kConnectWithin, deadline - MonotonicTime::Now());
     if (!AwaitDecided(node.channel(), patience)) {
@@ -185,14 +182,10 @@ absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat
       return absl::UnavailableError("no connection");
     }
   }
-  *sent = true;
-  const auto send = [&] { return SendOnce(node, deadline, attempt, routing); };
-  absl::Status status = send();
-  if (!MayBeUnknownMethod(status) || routing.request == nullptr ||
-      EveryReleaseTakes(std::string(routing.request->GetTypeName()))) {
-    return status;
-  }
-  return ConfirmUnknownMethod(node, status, deadline, send);
+  *reached = Reached::kCheck;
+  if (absl::Status status = CheckNode(node, deadline, routing.level); !status.ok()) return status;
+  *reached = Reached::kCall;
+  return SendOnce(node, deadline, attempt, routing);
 }
 
 grpc::Status Client::SendOverlapped(const char* path, MonotonicTime begin, const Node& node,
@@ -275,16 +268,18 @@ absl::Status Client::TryNodes(MonotonicTime deadline, Repeat repeat, const Attem
   for (size_t tries = 1;; ++tries) {
     Node& node = *nodes_.current();
     const MonotonicTime begin = MonotonicTime::Now();
-    bool sent = false;
-    const absl::Status status = Try(*node.Connection(), deadline, repeat, attempt, routing, &sent);
+    Reached reached = Reached::kNothing;
+    const absl::Status status =
+        Try(*node.Connection(), deadline, repeat, attempt, routing, &reached);
     node.Record(status);
     if (IsQueueFull(status)) return status;
-    if (sent && !ExplainsMore(answer, status)) answer = status;
+    if (reached != Reached::kNothing && !ExplainsMore(answer, status)) answer = status;
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;
     const bool stay = IsBusyNode(status);
     const Node& next = stay ? node : *nodes_.MoveFrom(&node);
-    const bool may_repeat = repeat == Repeat::kAlways || !sent || NothingWasDone(status);
+    const bool may_repeat =
+        repeat == Repeat::kAlways || reached != Reached::kCall || NothingWasDone(status);
     if (!passing || !may_repeat) return ExplainsMore(answer, status) ? answer : status;
     const MonotonicTime now = MonotonicTime::Now();
     absl::Duration wait;

@@ -12,6 +12,9 @@
 // repeated. If an attempt may have changed something, and a node rejects its retry without looking
 // up the id (doubt.h), the error is UNKNOWN with the reason OUTCOME_UNKNOWN.
 //
+// Versions. The first call to each node asks for its version. If the node is too old, calls fail
+// with UNIMPLEMENTED and the reason SERVER_TOO_OLD, and send nothing (server_check.h).
+//
 // Silence. If an enqueue or a settlement has no response after half a second, or longer in a slow
 // cluster, a copy with the same request id goes to another node (overlapped_call.h).
 //
@@ -135,7 +138,7 @@ class Client {
                                                                   std::vector<std::string> bodies,
                                                                   EnqueueOptions options = {});
   // Adds a job inside a database transaction. It runs after its release, or `timeout` (1 s to 1 h)
-  // after its last renewal. Errors: as Enqueue; UNIMPLEMENTED below feature level 8.
+  // after its last renewal. Errors: as Enqueue.
   absl::StatusOr<PendingHandle> EnqueuePending(const std::string& queue, std::string body,
                                                EnqueueOptions options = {},
                                                absl::Duration timeout = absl::Minutes(1));
@@ -147,7 +150,7 @@ class Client {
   absl::StatusOr<v1::Queue> GetQueue(const std::string& name);
 
   // Adds a job that keeps a record, waits for it, and returns its result. Errors: as Enqueue,
-  // WaitForJob and ResultOf (job_result.h). The waits and RerunJob require feature level 6.
+  // WaitForJob and ResultOf (job_result.h).
   absl::StatusOr<std::string> EnqueueAndWait(const std::string& queue, std::string body,
                                              EnqueueOptions options = {},
                                              const WaitOptions& wait = {});
@@ -161,15 +164,15 @@ class Client {
   // Enqueues a copy of a finished job, and returns the copy's id.
   // NOT_FOUND: it has no record. FAILED_PRECONDITION: it has not finished.
   absl::StatusOr<uint64_t> RerunJob(uint64_t id);
-  // Stores a message for a workflow, once even if the call is retried. Requires feature level 8.
+  // Stores a message for a workflow, once even if the call is retried.
   // NOT_FOUND: there is no such job. RESOURCE_EXHAUSTED: it has too many messages.
   // INVALID_ARGUMENT: a name is not UTF-8, or the data does not have its format.
   absl::StatusOr<SentJobMessage> SendMessage(const JobMessage& message);
 
   // Calls a unary method of any service of the node. Errors: as the method documents them;
-  // DEADLINE_EXCEEDED; UNIMPLEMENTED if the node would ignore UpdateQueueRequest.retroactive_ttl
-  // or KickJobsRequest.steps. An enqueue adds all its jobs or none, unless it sets per_job_results.
-  // A Kick without `from` takes only buried jobs, also at a node of an earlier release.
+  // DEADLINE_EXCEEDED; SERVER_TOO_OLD for ResumeQueueRequest.only_holds below feature level 10.
+  // An enqueue adds all its jobs or none, unless it sets per_job_results. A Kick without `from`
+  // takes only buried jobs, also at a node of 0.5.0.
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
@@ -194,15 +197,20 @@ class Client {
         });
   }
 
-  // What the node is and what it takes. Errors: as the method documents them; DEADLINE_EXCEEDED.
+  // What the node is and what it takes, even if it is too old for other calls.
+  // Errors: as the method documents them; DEADLINE_EXCEEDED.
   absl::StatusOr<v1::NodeInfo> GetNodeInfo();
 
   // For streams and for what Call does not do. Of several endpoints it uses the first that answers;
   // if there are names among them the first call of this looks them up, and may block. With TLS
   // and no server_name, it is the stub of the node in use, because each node has a different name.
+  // It does not check the node's version.
   v1::Holdfast::Stub* stub();
   // The nodes one by one, for streams that move from one to another.
   Nodes* nodes() { return &nodes_; }
+  // Like Node::CheckVersion, but it gives up on a silent node early if there is another.
+  absl::Status CheckNode(const Node& node, MonotonicTime deadline,
+                         uint32_t level = kOldestServerLevel);
   // The leaders that nodes have named. nullptr: this client does not follow them.
   Routes* routes() { return routes_.get(); }
   // Call does not cover streams, so their owners reject and log warnings through this.
@@ -223,7 +231,10 @@ class Client {
     std::function<std::string(uint32_t)> key = nullptr;
     absl::Duration wait = absl::ZeroDuration();  // that the request allows the server
     const grpc::protobuf::MessageLite* request = nullptr;
+    uint32_t level = kOldestServerLevel;  // that the node must have. 0: any node will do
   };
+  // How far an attempt got. Only after kCall may the node have the request.
+  enum class Reached : uint8_t { kNothing, kCheck, kCall };
 
   Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints);
   std::vector<absl::StatusOr<EnqueuedJob>> EnqueueSpecs(const std::string& queue,
@@ -247,6 +258,9 @@ class Client {
       if (request->request_id().empty()) repeat = Repeat::kIfNothingWasDone;
     }
     Routing routing = {.request = request};
+    if constexpr (std::is_same_v<Request, v1::ResumeQueueRequest>) {
+      if (request->only_holds()) routing.level = 10;  // 0.5.0 would end the pause too
+    }
     if constexpr (requires { request->wait().seconds(); }) {
       routing.wait = FromProto(request->wait());
       timeout += routing.wait;
@@ -263,11 +277,6 @@ class Client {
         const absl::Duration left = deadline - options_.timeout - MonotonicTime::Now();
         *request->mutable_wait() =
             ToProto(std::min(FromProto(request->wait()), std::max(left, absl::ZeroDuration())));
-      }
-      if constexpr (std::is_same_v<Request, v1::UpdateQueueRequest> ||
-                    std::is_same_v<Request, v1::KickJobsRequest>) {
-        grpc::Status known = CheckNodeUnderstands(node, NewerPartOf(*request), deadline);
-        if (!known.ok()) return known;
       }
       grpc::Status answer = send(node, context, &response);
       if constexpr (std::is_same_v<Request, v1::CompleteRequest>) {
@@ -301,16 +310,6 @@ class Client {
       response->clear_warnings();
     }
   }
-  // The part of a request that nodes before 0.4.0 would ignore, or nullptr.
-  static const char* NewerPartOf(const v1::UpdateQueueRequest& request) {
-    return request.retroactive_ttl() ? "a retroactive ttl" : nullptr;
-  }
-  static const char* NewerPartOf(const v1::KickJobsRequest& request) {
-    return request.steps().empty() ? nullptr : "a kick of steps";
-  }
-  // Asks for the node's version if there is such a part.
-  static grpc::Status CheckNodeUnderstands(const Node& node, const char* part,
-                                           MonotonicTime deadline);
   template <class Stub>
   static auto StubOf(const Node& node) {
     if constexpr (std::is_same_v<Stub, v1::Cluster::Stub>) {
@@ -356,9 +355,8 @@ class Client {
                                         const Routing& routing);
   // One short attempt, of which nobody waits for the result.
   void GiveBack(const Attempt& attempt);
-  // `sent`: whether the node may have got it.
   absl::Status Try(const Node& node, MonotonicTime deadline, Repeat repeat, const Attempt& attempt,
-                   const Routing& routing, bool* sent);
+                   const Routing& routing, Reached* reached);
   // Like Node::Call, with copies at other nodes if `node` stays silent after `begin`.
   grpc::Status SendOverlapped(const char* path, MonotonicTime begin, const Node& node,
                               grpc::ClientContext* context,

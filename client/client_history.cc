@@ -57,10 +57,6 @@ absl::StatusOr<std::string> Client::EnqueueAndWait(const std::string& queue, std
   const absl::StatusOr<uint64_t> id = Enqueue(queue, std::move(body), options);
   if (!id.ok()) return id.status();
   const absl::StatusOr<v1::Job> job = WaitForJob(*id, wait);
-  if (absl::IsUnimplemented(job.status())) {
-    return absl::UnimplementedError("job " + std::to_string(*id) +
-                                    " was enqueued, but the node's version cannot wait for it");
-  }
   if (!job.ok()) return job.status();
   return ResultOf(*job);
 }

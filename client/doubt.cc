@@ -6,9 +6,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/status.h"
-#include "google/protobuf/any.pb.h"
-#include "google/rpc/error_details.pb.h"
-#include "google/rpc/status.pb.h"
 
 namespace holdfast {
 namespace {
@@ -26,7 +23,7 @@ bool HadNoConnection(const absl::Status& error) {
 }  // namespace
 
 bool LeavesDoubt(const absl::Status& error) {
-  if (error.ok() || absl::IsUnimplemented(error) || MayBeUnknownMethod(error)) return false;
+  if (error.ok() || absl::IsUnimplemented(error) || IsMissingRoute(error)) return false;
   const std::string reason = DetailsOf(error).reason;
   if (reason.empty()) return !HadNoConnection(error);
   return absl::IsUnknown(error) || absl::IsCancelled(error) || absl::IsDeadlineExceeded(error) ||
@@ -55,17 +52,11 @@ bool OnlyReads(const std::string& request_type) {
 
 grpc::Status UnknownDespite(const absl::Status& error) {
   const std::string reason = DetailsOf(error).reason;
-  google::rpc::Status details;
-  details.set_code(grpc::UNKNOWN);
-  details.set_message(absl::StrCat(
+  const std::string message = absl::StrCat(
       "the outcome is unknown: an attempt may have been executed, and its retry failed with ",
       reason.empty() ? absl::StatusCodeToString(error.code()) : reason,
-      error.message().empty() ? "" : ": ", error.message()));
-  google::rpc::ErrorInfo info;
-  info.set_reason("OUTCOME_UNKNOWN");
-  info.set_domain("holdfast");
-  details.add_details()->PackFrom(info);
-  return {grpc::UNKNOWN, details.message(), details.SerializeAsString()};
+      error.message().empty() ? "" : ": ", error.message());
+  return ErrorWithReason(grpc::UNKNOWN, "OUTCOME_UNKNOWN", message);
 }
 
 }  // namespace holdfast

@@ -44,7 +44,7 @@ bool IsFromThisProcess(const absl::Status& status) {
                         "Cancelling all calls"});
   }
   return MentionsAny(status, {"message larger than max", "Failed to serialize", "to-be-sent ",
-                              "Invalid credentials.", "client channel", "the node's version "});
+                              "Invalid credentials.", "client channel"});
 }
 
 // Newer versions of gRPC read four characters of a page as a length, which is then at least 2^29.

@@ -36,6 +36,8 @@ class HintProbe {
   ~HintProbe();
 
   bool is_done() const { return done_.HasBeenNotified(); }
+  // REQUIRES: hint() has a value.
+  const v1::NodeInfo& info() const { return info_; }
   // nullopt: the call failed, or the node gives no hints. REQUIRES: is_done().
   std::optional<HintOfLeader> hint() const;
 

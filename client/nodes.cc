@@ -45,6 +45,10 @@ void Node::Record(const absl::Status& status) {
   }
 }
 
+absl::Status Node::CheckVersion(MonotonicTime deadline, uint32_t level) const {
+  return FromGrpcAt(endpoint_, check_.Run(admin(), deadline, level));
+}
+
 grpc::Status Node::Call(const std::string& path, grpc::ClientContext* context,
                         const grpc::protobuf::MessageLite& request,
                         grpc::protobuf::MessageLite* response) const {

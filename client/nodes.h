@@ -18,6 +18,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "client/channel.h"
+#include "client/server_check.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
@@ -36,6 +37,11 @@ class Node {
   grpc::Channel* channel() const { return channel_.get(); }
   // For stubs of other services.
   const std::shared_ptr<grpc::Channel>& shared_channel() const { return channel_; }
+
+  // What this connection knows about the node's version.
+  ServerCheck* check() const { return &check_; }
+  // Call this before sending anything else. Errors: those of ServerCheck::Run.
+  absl::Status CheckVersion(MonotonicTime deadline, uint32_t level = kOldestServerLevel) const;
 
   // One attempt of the unary method "/PACKAGE.SERVICE/METHOD".
   grpc::Status Call(const std::string& path, grpc::ClientContext* context,
@@ -56,6 +62,7 @@ class Node {
   const std::unique_ptr<v1::Holdfast::Stub> holdfast_;
   const std::unique_ptr<v1::Admin::Stub> admin_;
   const std::unique_ptr<v1::Cluster::Stub> cluster_;
+  mutable ServerCheck check_;
   std::atomic<uint32_t> foreign_in_a_row_{0};
   std::atomic<bool> is_replaced_{false};
 

@@ -14,6 +14,7 @@ constexpr absl::Duration kOverlapAfter = absl::Milliseconds(500);
 constexpr absl::Duration kOverlapPauseMin = absl::Milliseconds(50);
 constexpr absl::Duration kOverlapPauseMax = absl::Milliseconds(400);
 constexpr size_t kOpenCopiesMax = 3;
+constexpr char kNodeInfoPath[] = "/holdfast.v1.Admin/GetNodeInfo";
 
 using MessageBytes = grpc::SerializationTraits<grpc::protobuf::MessageLite>;
 
@@ -68,6 +69,7 @@ OverlappedCall::Copy* OverlappedCall::Race(grpc::protobuf::MessageLite* response
       AddCopy();
       continue;
     }
+    if (copy->is_check && FollowCheck(copy)) continue;
     if (copy->status.ok() &&
         (!copy->response.Valid() || !MessageBytes::Deserialize(&copy->response, response).ok())) {
       // A blocking call has the same error.
@@ -76,7 +78,7 @@ OverlappedCall::Copy* OverlappedCall::Race(grpc::protobuf::MessageLite* response
     const absl::Status error = FromGrpc(copy->status);
     if (copy->chosen != nullptr) copy->chosen->Record(error);
     if (error.ok() || !IsTemporaryForCopy(error)) return copy;
-    if (LeavesDoubt(error)) ++in_doubt_;
+    if (!copy->is_check && LeavesDoubt(error)) ++in_doubt_;
     if (open_ == 0) return copy;
     pause_ = std::clamp(2 * pause_, kOverlapPauseMin, kOverlapPauseMax);
     next_copy_ = MonotonicTime::Now() + std::max(pause_, DetailsOf(error).retry_after);
@@ -87,12 +89,40 @@ OverlappedCall::Copy* OverlappedCall::Race(grpc::protobuf::MessageLite* response
 
 void OverlappedCall::Start(Copy* copy) {
   copy->sent = MonotonicTime::Now();
+  const grpc::Slice nothing;
   copy->reader = grpc::GenericStub(copy->node->shared_channel())
-                     .PrepareUnaryCall(copy->context, path_, request_, &completions_);
+                     .PrepareUnaryCall(copy->context, copy->is_check ? kNodeInfoPath : path_,
+                                       copy->is_check ? grpc::ByteBuffer(&nothing, 1) : request_,
+                                       &completions_);
   copy->reader->StartCall();
   copy->reader->Finish(&copy->response, &copy->status, copy);
   copy->is_open = true;
   ++open_;
+}
+
+void OverlappedCall::StartCopy(Copy* copy) {
+  copy->is_check = !copy->node->check()->HasPassed();
+  copy->reader.reset();
+  copy->own_context = std::make_unique<grpc::ClientContext>();
+  copy->context = copy->own_context.get();
+  copy->context->set_deadline(copies_.front().context->raw_deadline());
+  client_->warnings()->AskToReject(copy->context);
+  Start(copy);
+}
+
+bool OverlappedCall::FollowCheck(Copy* copy) {
+  v1::NodeInfo info;
+  if (copy->status.ok() && copy->response.Valid() &&
+      MessageBytes::Deserialize(&copy->response, &info).ok() &&
+      copy->node->check()->Judge(info).ok()) {
+    StartCopy(copy);
+    return true;
+  }
+  // The error says nothing about the request, so it must not end the attempt.
+  if (!IsTemporaryForCopy(FromGrpc(copy->status))) {
+    copy->status = {grpc::UNAVAILABLE, "the node did not pass the check of its version"};
+  }
+  return false;
 }
 
 void OverlappedCall::AddCopy() {
@@ -112,11 +142,7 @@ void OverlappedCall::AddCopy() {
   copy.chosen = node;
   copy.connection = node->Connection();
   copy.node = copy.connection.get();
-  copy.own_context = std::make_unique<grpc::ClientContext>();
-  copy.context = copy.own_context.get();
-  copy.context->set_deadline(copies_.front().context->raw_deadline());
-  client_->warnings()->AskToReject(copy.context);
-  Start(&copy);
+  StartCopy(&copy);
   next_copy_ = copy.sent + 2 * patience_;
 }
 

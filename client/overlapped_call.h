@@ -4,6 +4,8 @@
 // copy is open. Any other error ends the attempt with an unknown outcome, so the caller's retry
 // finds out what happened. The calling thread drives all copies, without a timer.
 //
+// A copy for a node of unknown version begins as a call of GetNodeInfo (server_check.h).
+//
 // Invariant: Run cancels every copy before it returns, so the request's slot may be used again.
 // Bounds: three copies are open at most, including the original, and one at each node.
 // Thread-safety: thread-compatible.
@@ -51,9 +53,14 @@ class OverlappedCall {
     grpc::Status status;
     MonotonicTime sent;
     bool is_open = false;
+    bool is_check = false;  // it has only asked for the node's version
   };
 
   void Start(Copy* copy);
+  // Starts a copy other than the original, with a new context.
+  void StartCopy(Copy* copy);
+  // Takes the end of a copy that is_check, and sends the request. False: the node has failed.
+  bool FollowCheck(Copy* copy);
   // Sends a copy to the next node that has none, and plans the one after it.
   void AddCopy();
   // The next copy that ends. nullptr: none has by `deadline`.

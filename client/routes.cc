@@ -99,8 +99,11 @@ void Routes::Avoid(const Node& node) {
 void Routes::Conclude(Leader* leader, MonotonicTime now) {
   if (leader->check == nullptr || !leader->check->is_done()) return;
   const std::optional<HintOfLeader> hint = leader->check->hint();
+  const bool is_usable = hint.has_value() && hint->cluster == leader->cluster &&
+                         leader->node != nullptr &&
+                         leader->node->check()->Judge(leader->check->info()).ok();
   leader->check.reset();
-  if (hint.has_value() && hint->cluster == leader->cluster) return;
+  if (is_usable) return;
   leader->is_avoided = true;
   leader->keep_until = now + kAvoidRouteFor;
   leader->node.reset();

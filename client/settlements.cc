@@ -13,6 +13,7 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kAwaitUpgradeFor = absl::Seconds(30);
 constexpr absl::Duration kOutboxRetryPauseMax = absl::Seconds(2);
 // Every server takes messages of 16 MiB. A larger one could end each stream that it is sent on.
 constexpr size_t kCompleteBytesMax = 15 << 20;
@@ -79,6 +80,13 @@ void Settlements::WaitForRoom(Open* open, const absl::Status& why, MonotonicTime
 void Settlements::LeaveLimit(Open* open) {
   if (!std::exchange(open->is_at_limit, false)) return;
   if (--blocked_.at(open->queue).jobs == 0) blocked_.erase(open->queue);
+}
+
+void Settlements::AwaitUpgrade(Open* open, const absl::Status& why) {
+  std::fprintf(stderr, "holdfast: job %llu will run again later, without a failure: %s\n",
+               static_cast<unsigned long long>(open->key.job),
+               Printable(std::string(why.message())).c_str());
+  Replace(open, Verdict::Snooze(kAwaitUpgradeFor));
 }
 
 void Settlements::RefuseFollowUps(Open* open, const absl::Status& why) {
@@ -192,7 +200,11 @@ std::optional<Settlements::Outcome> Settlements::Take(const v1::SettlementResult
     return std::nullopt;
   }
   if (!error.ok() && open.settlement.has_complete_job()) {
-    RefuseFollowUps(&open, error);
+    if (DetailsOf(error).reason == "FEATURE_LEVEL_TOO_LOW") {
+      AwaitUpgrade(&open, error);
+    } else {
+      RefuseFollowUps(&open, error);
+    }
     return std::nullopt;
   }
   Outcome outcome = {

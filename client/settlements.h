@@ -9,6 +9,7 @@
 //
 // A verdict with follow-ups waits while they find no room, and a touch precedes each repeat. It
 // has no request id, because a lease ends only once. If its follow-ups are refused, the job fails.
+// If the cluster's feature level is too low for them, the job goes back without a failure.
 //
 // Bounds: one verdict for each job that the worker took.
 // Thread-safety: thread-compatible. Ownership: streams outlive their StreamEnded.
@@ -132,6 +133,7 @@ class Settlements {
                  std::string_view log = {});
   // Replaces a verdict that has follow-ups with one that has none.
   void Replace(Open* open, const Verdict& verdict);
+  void AwaitUpgrade(Open* open, const absl::Status& why);
   void RefuseFollowUps(Open* open, const absl::Status& why);
   void WaitForRoom(Open* open, const absl::Status& why, MonotonicTime now);
   void LeaveLimit(Open* open);

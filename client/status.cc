@@ -44,13 +44,25 @@ bool IsForeign(const absl::Status& status) {
   return status.GetPayload(kForeignCodeUrl).has_value();
 }
 
-bool MayBeUnknownMethod(const absl::Status& status) {
+bool IsMissingRoute(const absl::Status& status) {
   return status.GetPayload(kForeignCodeUrl) == absl::Cord("UNIMPLEMENTED") &&
          !absl::StrContains(status.message(), "(HTTP ");
 }
 
 absl::Status FromRpcStatus(const google::rpc::Status& status) {
   return Make(status.code(), status.message(), status.SerializeAsString());
+}
+
+grpc::Status ErrorWithReason(grpc::StatusCode code, const char* reason,
+                             const std::string& message) {
+  google::rpc::Status details;
+  details.set_code(code);
+  details.set_message(message);
+  google::rpc::ErrorInfo info;
+  info.set_reason(reason);
+  info.set_domain("holdfast");
+  details.add_details()->PackFrom(info);
+  return {code, message, details.SerializeAsString()};
 }
 
 ErrorDetails DetailsOf(const absl::Status& status) {
@@ -74,7 +86,8 @@ ErrorDetails DetailsOf(const absl::Status& status) {
 
 bool NothingWasDone(const absl::Status& status) {
   return (absl::IsUnavailable(status) || absl::IsResourceExhausted(status) ||
-          absl::IsInvalidArgument(status) || IsRejectedWarning(status)) &&
+          absl::IsInvalidArgument(status) || absl::IsUnimplemented(status) ||
+          IsRejectedWarning(status)) &&
          !DetailsOf(status).reason.empty();
 }
 

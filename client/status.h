@@ -25,16 +25,18 @@ absl::Status FromGrpc(const grpc::Status& status);
 // The same, and a foreign error names the endpoint.
 absl::Status FromGrpcAt(const std::string& endpoint, const grpc::Status& status);
 absl::Status FromRpcStatus(const google::rpc::Status& status);
+// An error of the library's own, in the form that a server's errors have.
+grpc::Status ErrorWithReason(grpc::StatusCode code, const char* reason, const std::string& message);
 
 ErrorDetails DetailsOf(const absl::Status& status);
 
 // Whether something other than Holdfast responded, such as a proxy. Whatever it said, the code is
 // UNAVAILABLE or UNKNOWN: the error IsPassing, and the request may have been executed.
 bool IsForeign(const absl::Status& status);
-// Whether a foreign error arrived as UNIMPLEMENTED. An old node's unknown method looks the same.
-bool MayBeUnknownMethod(const absl::Status& status);
+// Whether a foreign error arrived as a bare UNIMPLEMENTED, which a proxy without a route sends.
+bool IsMissingRoute(const absl::Status& status);
 
-// Whether the server said that it did nothing. Only an error with a reason can say so: gRPC itself
+// Whether the call certainly did nothing. Only an error with a reason can say so: gRPC itself
 // reports UNAVAILABLE, without one, also when a connection breaks after the request was executed.
 bool NothingWasDone(const absl::Status& status);
 

@@ -62,7 +62,7 @@ struct Verdict {
   // The same for only the job's group. A job without a group waits at least that long itself.
   [[nodiscard]] Verdict HoldingGroup(absl::Duration length) const;
   // Adds a follow-up: a job that is enqueued exactly once if this verdict takes effect, and
-  // otherwise not at all. At most 10,000. Requires feature level 6, and 7 for more than 100. A
+  // otherwise not at all. At most 10,000. A
   // snoozed job has no follow-ups, and a verdict with follow-ups holds no queue or group.
   [[nodiscard]] Verdict Then(std::string queue, std::string body,
                              const EnqueueOptions& options = {}) const;

@@ -27,23 +27,51 @@ int SettlementsThatFit(const v1::WorkRequest& request) {
 
 }  // namespace
 
-std::shared_ptr<WorkStream> WorkStream::Open(v1::Holdfast::Stub* stub,
-                                             const v1::Subscribe& subscribe, OnResponse on_response,
-                                             OnEnded on_ended, const ClientWarnings* rejecting) {
+std::shared_ptr<WorkStream> WorkStream::Open(const Node& node, const v1::Subscribe& subscribe,
+                                             OnResponse on_response, OnEnded on_ended,
+                                             const ClientWarnings* rejecting) {
   std::shared_ptr<WorkStream> stream(new WorkStream(std::move(on_response), std::move(on_ended)));
   stream->self_ = stream;
   {
     absl::MutexLock lock(&stream->mutex_);
     if (subscribe.queues_size() == 1) AskForHint(subscribe.queues(0), stream->context_.get());
     if (rejecting != nullptr) rejecting->AskToReject(stream->context_.get());
-    stub->async()->Work(stream->context_.get(), stream.get());
     *stream->next_.mutable_subscribe() = subscribe;
-    stream->Flush();
   }
-  stream->AddHold();  // writes begin outside of reactions; until nothing more can be read
-  stream->StartRead(&stream->response_);
-  stream->StartCall();
+  if (node.check()->HasPassed()) {
+    stream->Start(node);
+  } else {
+    stream->CheckAndStart(&node);
+  }
   return stream;
+}
+
+void WorkStream::CheckAndStart(const Node* node) {
+  const auto on_done = [this, node](const grpc::Status& status) {
+    const grpc::Status verdict = status.ok() ? node->check()->Judge(info_) : status;
+    {
+      absl::MutexLock lock(&mutex_);
+      check_context_.reset();
+    }
+    if (!verdict.ok()) return OnDone(verdict);
+    Start(*node);
+  };
+  absl::MutexLock lock(&mutex_);
+  check_context_ = std::make_unique<grpc::ClientContext>();
+  node->admin()->async()->GetNodeInfo(check_context_.get(),
+                                      &v1::GetNodeInfoRequest::default_instance(), &info_, on_done);
+}
+
+void WorkStream::Start(const Node& node) {
+  {
+    absl::MutexLock lock(&mutex_);
+    node.holdfast()->async()->Work(context_.get(), this);
+    writing_ = false;
+    Flush();
+  }
+  AddHold();  // writes begin outside of reactions; until nothing more can be read
+  StartRead(&response_);
+  StartCall();
 }
 
 void WorkStream::Settle(const v1::Settlement& settlement) {
@@ -84,6 +112,7 @@ void WorkStream::Close() {
 
 void WorkStream::Cancel() {
   absl::MutexLock lock(&mutex_);
+  if (check_context_ != nullptr) check_context_->TryCancel();
   if (context_ != nullptr) context_->TryCancel();
 }
 

@@ -14,6 +14,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/client_warnings.h"
+#include "client/nodes.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 
@@ -24,8 +25,10 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   using OnResponse = std::function<void(const v1::WorkResponse&)>;
   using OnEnded = std::function<void(const grpc::Status&)>;
 
-  // `rejecting`: says which warnings reject the subscription. nullptr: none does.
-  static std::shared_ptr<WorkStream> Open(v1::Holdfast::Stub* stub, const v1::Subscribe& subscribe,
+  // Checks the version of `node` first, and ends with that error if it fails. `node` must live
+  // until on_ended is called. `rejecting`: says which warnings reject the subscription. nullptr:
+  // none does.
+  static std::shared_ptr<WorkStream> Open(const Node& node, const v1::Subscribe& subscribe,
                                           OnResponse on_response, OnEnded on_ended,
                                           const ClientWarnings* rejecting = nullptr);
 
@@ -34,8 +37,7 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   // Replaces the list of queues from which no jobs are to come. It takes effect before the credits
   // that are added later.
   void Skip(const std::vector<std::string>& queues);
-  // Asks for no more jobs on this stream. A server that does not know this goes on until the
-  // credits are used.
+  // Asks for no more jobs on this stream.
   void StopPushing();
   void Report(const v1::WorkerHealth& health);
   // Sends what waits, then half-closes: the server answers what is open and ends the stream.
@@ -53,10 +55,13 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
       : on_response_(std::move(on_response)),
         on_ended_(std::move(on_ended)),
         context_(std::make_unique<grpc::ClientContext>()) {}
+  void CheckAndStart(const Node* node);
+  void Start(const Node& node);
   void Flush() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const OnResponse on_response_;
   const OnEnded on_ended_;
+  v1::NodeInfo info_;
   v1::WorkResponse response_;
   std::shared_ptr<WorkStream> self_;  // until OnDone
 
@@ -64,9 +69,11 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   // nullptr: the stream has ended. It holds the channel, which its last holder must not release on
   // a thread of gRPC's: so it is gone before on_ended lets the channel's owner go on.
   std::unique_ptr<grpc::ClientContext> context_ ABSL_GUARDED_BY(mutex_);
+  // The same for GetNodeInfo, while that is in flight.
+  std::unique_ptr<grpc::ClientContext> check_context_ ABSL_GUARDED_BY(mutex_);
   v1::WorkRequest sending_;  // the write under way
   v1::WorkRequest next_ ABSL_GUARDED_BY(mutex_);
-  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool writing_ ABSL_GUARDED_BY(mutex_) = true;  // also until the stream has started
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

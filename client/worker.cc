@@ -177,7 +177,6 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
   }
   link.answered = true;
   link.heard = now;
-  link.skips_queues |= response.window().skips_queues();
   link.credits -= std::min<uint64_t>(link.credits, response.jobs_size());
   if (number == in_use_) {
     failures_in_a_row_ = 0;
@@ -273,15 +272,13 @@ void Worker::AskForJobs() {
   // Until its key has arrived, a stream that loses a job could not be reported.
   if (!link.answered) return;
   uint64_t at_limit = 0;
-  if (link.skips_queues) {
-    std::vector<std::string> skipped;
-    for (const auto& [queue, each] : settlements_.blocked()) {
-      at_limit += each.jobs;
-      if (each.jobs >= options_.parallel) skipped.push_back(queue);
-    }
-    if (skipped != link.skipped) link.stream->Skip(skipped);
-    link.skipped = std::move(skipped);
+  std::vector<std::string> skipped;
+  for (const auto& [queue, each] : settlements_.blocked()) {
+    at_limit += each.jobs;
+    if (each.jobs >= options_.parallel) skipped.push_back(queue);
   }
+  if (skipped != link.skipped) link.stream->Skip(skipped);
+  link.skipped = std::move(skipped);
   const uint64_t free = FreeSlots(at_limit);
   if (free <= link.credits) return;
   link.stream->AddCredits(static_cast<uint32_t>(free - link.credits));

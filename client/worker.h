@@ -203,7 +203,6 @@ class Worker {
     std::vector<std::string> skipped;  // as last sent
     std::string key;                   // for ReportLeases. Empty: it cannot be reported
     std::vector<LeaseKey> rejected;    // settlements that failed, and may have left their leases
-    bool skips_queues = false;         // its node can
     bool answered = false;
     bool stopped_pushing = false;  // was asked to
     bool given_up = false;         // did not answer the subscription

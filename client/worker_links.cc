@@ -86,7 +86,7 @@ void Worker::Connect(MonotonicTime now) {
   link.opened = now;
   link.heard = now;
   link.stream = WorkStream::Open(
-      link.connection->holdfast(), subscribe,
+      *link.connection, subscribe,
       [this, number](const v1::WorkResponse& response) { OnResponse(number, response); },
       [this, number, node = link.node](const grpc::Status& status) {
         OnStreamEnded(number, FromGrpcAt(node->endpoint(), status));

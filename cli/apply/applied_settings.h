@@ -39,7 +39,7 @@ class AppliedSettings {
   std::string Text() const;
 
   // Changes only that label. Does nothing if the queue is gone, or has little room for labels.
-  // Errors: those of the calls. REQUIRES: the cluster has kLevelOfLabels.
+  // Errors: those of the calls.
   absl::Status Store(const std::string& queue, Client* client) const;
 
   bool operator==(const AppliedSettings&) const = default;

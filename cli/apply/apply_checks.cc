@@ -35,15 +35,6 @@ absl::Status CheckApplyPlan(const ApplyPlan& plan, Client* client) {
   if (plan.steps.empty()) return absl::OkStatus();
   const auth::Permissions own = FetchOwnPermissions(client);
   for (const ApplyStep& step : plan.steps) RETURN_IF_ERROR(CheckStepPermissions(step, own));
-  if (!own.MayAll(auth::Permission::kMonitor)) return absl::OkStatus();
-  const auto cluster = client->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-  for (const ApplyStep& step : plan.steps) {
-    if (!cluster.ok() || step.level.value() <= cluster->feature_level()) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat(step.place, "the change needs feature level ", step.level.value(),
-                     ", but the cluster has level ", cluster->feature_level(),
-                     ". Run holdfast cluster upgrade"));
-  }
   return absl::OkStatus();
 }
 

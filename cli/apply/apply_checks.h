@@ -17,8 +17,8 @@ namespace holdfast {
 // All permissions if the caller is anonymous, or the node does not say.
 auth::Permissions FetchOwnPermissions(Client* client);
 
-// PERMISSION_DENIED: the caller lacks a permission. FAILED_PRECONDITION: the feature level is too
-// low. A check is skipped if the cluster does not answer its question, as without `monitor`.
+// PERMISSION_DENIED: the caller lacks a permission. The check is skipped if the node does not say
+// which ones it has.
 absl::Status CheckApplyPlan(const ApplyPlan& plan, Client* client);
 
 // Puts `place` before the message, and keeps the code and the details. OK stays OK.

@@ -20,10 +20,8 @@
 #include "cli/apply/stored_setup.h"
 #include "cli/apply/url_screen.h"
 #include "cli/flags/label_flags.h"
-#include "cli/flags/node_checks.h"
 #include "cli/push/push_requests.h"
 #include "queue/model/group_record.h"
-#include "queue/model/option_table.h"
 #include "server/api/message_options.h"
 
 namespace holdfast {
@@ -66,7 +64,7 @@ class ApplyPlanner {
     }
     RETURN_IF_ERROR(CheckPruning("schedules and push settings", settings_));
     RETURN_IF_ERROR(CheckPruning("overrides of groups", groups_));
-    RETURN_IF_ERROR(CheckRetroactiveTtl());
+    NoteUnusedRetroactiveTtl();
     for (const auto& [queue, names] : undeclared_) review_.AddKeptSchedules(queue, names);
     ASSIGN_OR_RETURN(plan_.warnings, review_.Finish());
     const auto rank = [this](const ApplyStep& step) {
@@ -95,17 +93,11 @@ class ApplyPlanner {
         tally.declared, "), so nothing was changed. If the file is complete, add --force"));
   }
 
-  absl::Status CheckRetroactiveTtl() {
-    if (retimes_) {
-      return CheckNodeKnowsField("holdfast.v1.UpdateQueueRequest.retroactive_ttl",
-                                 "--retroactive-ttl", client_);
-    }
-    if (ttl_ == TtlReach::kAllJobs) {
-      plan_.notes.emplace_back(
-          "the file changes no ttl, so --retroactive-ttl does nothing. For an earlier change, run "
-          "holdfast queue set QUEUE --ttl TTL --retroactive-ttl");
-    }
-    return absl::OkStatus();
+  void NoteUnusedRetroactiveTtl() {
+    if (retimes_ || ttl_ != TtlReach::kAllJobs) return;
+    plan_.notes.emplace_back(
+        "the file changes no ttl, so --retroactive-ttl does nothing. For an earlier change, run "
+        "holdfast queue set QUEUE --ttl TTL --retroactive-ttl");
   }
 
   // Adds the step, or returns false if it changes nothing. A section is null where the thing does
@@ -141,7 +133,8 @@ class ApplyPlanner {
     const YamlNode none;
     const YamlNode* const groups = section.Find("groups");
     RETURN_IF_ERROR(PlanGroups(groups == nullptr ? none : *groups, section.key, stored));
-    if (declared_ != applied_ && level() >= kLevelOfLabels) plan_.applied[section.key] = declared_;
+    const bool is_recorded = node_.feature_level() != 0;  // not at a node of 0.5.0
+    if (is_recorded && declared_ != applied_) plan_.applied[section.key] = declared_;
     return absl::OkStatus();
   }
 
@@ -158,14 +151,7 @@ class ApplyPlanner {
   }
 
   absl::Status PlanOptions(const YamlNode& section, const v1::Queue& stored) {
-    const bool is_sqs = section.Find("sqs") != nullptr;
-    if (is_sqs && !sqs_level_.has_value()) {
-      const absl::StatusOr<FeatureLevel> level = FetchLevelForSqs(section.key, client_);
-      RETURN_IF_ERROR(AtFilePlace(section.Place(), level.status()));
-      sqs_level_ = *level;
-    }
-    ASSIGN_OR_RETURN(v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy(),
-                                                        sqs_level_.value_or(kNewestLevel)));
+    ASSIGN_OR_RETURN(v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy()));
     wanted = ComparableQueue(std::move(wanted), level());
     RETURN_IF_ERROR(CompleteSqsSettings(section, stored, &wanted));
     for (std::string& note : SqsNotesOf(section, stored, wanted))
@@ -177,15 +163,12 @@ class ApplyPlanner {
     wanted_[section.key] = wanted;
     v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
     ApplyStep step = {.kind = Kind::kQueue, .queue = section.key, .place = section.Place()};
-    if (is_sqs) step.level = kLevelOfLabels;
     for (const std::string& path : request.update_mask().paths()) {
-      step.level = std::max(step.level, LevelOfOptions(OptionFieldsOfPath(path)));
       if (path == "dead_letter_queue" && !wanted.dead_letter_queue().empty()) {
         step.permissions.emplace_back(auth::Permission::kEnqueue, wanted.dead_letter_queue());
       }
       if (path == "ttl" && ttl_ == TtlReach::kAllJobs) {
         request.set_retroactive_ttl(true);
-        step.level = std::max(step.level, kLevelOfRetiming);
         retimes_ = true;
       }
     }
@@ -194,7 +177,7 @@ class ApplyPlanner {
     const YamlNode after = WriteQueueSection(wanted);
     step.differences = DiffSections(before, after);
     // A reset applies only to the values that were reviewed.
-    if (level() >= kLevelOfRevisions && !OmittedKeysOf(step, section, AppliedSettings()).empty()) {
+    if (!OmittedKeysOf(step, section, AppliedSettings()).empty()) {
       request.set_expected_revision(stored.revision());
     }
     // A request with any reserved label replaces them all.
@@ -245,12 +228,6 @@ class ApplyPlanner {
                        ". Put the most common limits into the queue's options, or add --prune"));
     }
     if (before + changes.updates.size() > kOverriddenGroupsMax) crowded_.insert(queue);
-    if (!changes.updates.empty() && !knows_overrides_) {
-      RETURN_IF_ERROR(AtFilePlace(
-          groups.Place(),
-          CheckNodeKnowsField("holdfast.v1.JobGroup.overrides", "overrides of groups", client_)));
-      knows_overrides_ = true;
-    }
     std::map<std::string, const YamlNode*> sections;
     for (const YamlNode& section : groups.children) sections[section.key] = &section;
     for (const ApplyStep& step : changes.updates) {
@@ -276,7 +253,7 @@ class ApplyPlanner {
     }
     YamlNode before = stored.has_value() ? WriteScheduleSection(*stored) : YamlNode();
     if (wanted.result.dedup_scope_omitted()) {
-      // That is how a key without a scope is stored below feature level 8.
+      // That is how old data stores a key without a scope.
       schedule::v1::Schedule older = wanted.result;
       older.clear_dedup_scope_omitted();
       if (DiffSections(before, WriteScheduleSection(older)).empty())
@@ -294,11 +271,8 @@ class ApplyPlanner {
       RETURN_IF_ERROR(AtFilePlace(cron->Place(), ticks.status()));
       break;
     }
-    ApplyStep step = {.kind = Kind::kSchedule,
-                      .queue = queue,
-                      .name = section.key,
-                      .place = section.Place(),
-                      .level = wanted.level};
+    ApplyStep step = {
+        .kind = Kind::kSchedule, .queue = queue, .name = section.key, .place = section.Place()};
     step.permissions.emplace_back(auth::Permission::kEnqueue, queue);
     step.run = ApplyCallOf<schedule::v1::PutScheduleResponse>(SchedulesMethodPath("PutSchedule"),
                                                               wanted.request);
@@ -324,8 +298,7 @@ class ApplyPlanner {
       plan_.notes.push_back(absl::StrCat(section.Place(), "the list of subscribers of queue ",
                                          queue, " removes ", dropped));
     }
-    ApplyStep step = {
-        .kind = Kind::kPush, .queue = queue, .place = section.Place(), .level = kLevelOfPush};
+    ApplyStep step = {.kind = Kind::kPush, .queue = queue, .place = section.Place()};
     for (const PushRotationRequest& rotation : declared.rotations) {
       ApplyStep& rotate = plan_.steps.emplace_back(step);
       rotate.kind = rotation.subscriber.has_value() ? Kind::kSubscriberSecret : Kind::kSecret;
@@ -334,7 +307,11 @@ class ApplyPlanner {
         return SendPushRotation(rotation, client).status();
       };
     }
-    RETURN_IF_ERROR(AtFilePlace(section.Place(), AddNeedsOfNewerPush(request, &step)));
+    const std::string& error_queue = request.settings().error_queue();
+    if (!error_queue.empty() &&
+        std::ranges::count(request.update_mask().paths(), "error_queue") > 0) {
+      step.permissions.emplace_back(auth::Permission::kEnqueue, error_queue);
+    }
     step.permissions.emplace_back(auth::Permission::kWork, queue);
     for (const push::v1::Subscriber& each : request.settings().subscribers()) {
       if (!each.queue().empty())
@@ -351,26 +328,6 @@ class ApplyPlanner {
       NoteAppliedSubscriber(each, &declared_);
     }
     return absl::OkStatus();
-  }
-
-  // For the settings that version 0.2 lacks.
-  absl::Status AddNeedsOfNewerPush(const push::v1::UpdatePushRequest& request, ApplyStep* step) {
-    const push::v1::PushSettings& settings = request.settings();
-    if (settings.send_attributes() || settings.secret_per_subscriber() ||
-        !settings.no_retry_statuses().empty()) {
-      step->level = kLevelOfPushOptions;
-    }
-    if (HasPushFilters(settings)) step->level = kLevelOfPushFilters;
-    if (settings.pace() == push::v1::PUSH_PACE_FIXED) step->level = kLevelOfPushPace;
-    RETURN_IF_ERROR(CheckNodeKnowsFilters(settings, client_));
-    for (const std::string& path : request.update_mask().paths()) {
-      if (path == "error_queue" && !settings.error_queue().empty()) {
-        step->permissions.emplace_back(auth::Permission::kEnqueue, settings.error_queue());
-      }
-    }
-    const std::string newer = NewerPushPathsOf(request);
-    if (newer.empty() || std::exchange(knows_newer_push_, true)) return absl::OkStatus();
-    return CheckNodeKnowsNewerPush("setting " + newer, client_);
   }
 
   absl::Status PruneSchedules(const std::string& queue) {
@@ -436,14 +393,11 @@ class ApplyPlanner {
   bool retimes_ = false;      // a step has retroactive_ttl
   v1::NodeInfo node_;
   v1::QueueDefaults defaults_;
-  std::optional<FeatureLevel> sqs_level_;  // fetched for the first queue with the key `sqs`
   std::map<std::string, v1::Queue> wanted_;
   std::vector<std::pair<const YamlNode*, std::string>> new_redrives_;  // sources and their targets
-  bool knows_newer_push_ = false;    // the node has passed CheckNodeKnowsNewerPush
   ScheduleNamesByQueue undeclared_;  // the stored schedules that the plan has not covered yet
-  bool knows_overrides_ = false;
-  std::set<std::string> crowded_;  // queues whose new overrides may need the room of pruned ones
-  Tally settings_;                 // schedules and push settings
+  std::set<std::string> crowded_;    // queues whose new overrides may need the room of pruned ones
+  Tally settings_;                   // schedules and push settings
   Tally groups_;
   ApplyPlan plan_;
 };

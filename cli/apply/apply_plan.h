@@ -21,7 +21,6 @@
 #include "cli/apply/section_diff.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "client/client.h"
-#include "queue/model/feature_level.h"
 #include "server/auth/permissions.h"
 
 namespace holdfast {
@@ -39,7 +38,6 @@ struct ApplyStep {
   std::string name = {};   // of a group, a schedule or a subscriber
   std::string place = {};  // YamlNode::Place()
   std::vector<KeyDifference> differences = {};
-  FeatureLevel level = kFirstLevel;
   // What the caller needs besides `manage` for `queue`.
   std::vector<std::pair<auth::Permission, std::string>> permissions = {};
   std::function<absl::Status(Client*)> run = nullptr;

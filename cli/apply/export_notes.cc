@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
@@ -12,7 +11,6 @@
 #include "base/url.h"
 #include "cli/apply/apply_checks.h"
 #include "cli/apply/push_section.h"
-#include "cli/push/push_requests.h"
 #include "client/duration.h"
 #include "proto/holdfast/auth/v1/auth.pb.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
@@ -61,7 +59,7 @@ void AddExportLine(const char* what, const std::vector<std::string>& names,
 void AddPlacementExportLine(Client* client, ExportLines* lines) {
   const auto view = client->Call<placement::v1::PlacementView>(
       "/holdfast.placement.v1.Placement/GetPlacement", placement::v1::GetPlacementRequest());
-  if (view.ok() ? IsPlacementOfANewCluster(*view) : absl::IsUnimplemented(view.status())) return;
+  if (view.ok() && IsPlacementOfANewCluster(*view)) return;
   lines->push_back(absl::StrCat("left out: ", view.ok() ? "the" : "any",
                                 " placement settings and pins. See holdfast cluster placement"));
 }
@@ -69,7 +67,7 @@ void AddPlacementExportLine(Client* client, ExportLines* lines) {
 void AddTokenExportLine(Client* client, ExportLines* lines) {
   const auto list = client->Call<auth::v1::ListTokensResponse>(
       "/holdfast.auth.v1.Tokens/ListTokens", auth::v1::ListTokensRequest());
-  if (list.ok() ? list->tokens().empty() : absl::IsUnimplemented(list.status())) return;
+  if (list.ok() && list->tokens().empty()) return;
   lines->push_back(absl::StrCat("left out: ", list.ok() ? "the" : "any",
                                 " tokens, with their limits. See holdfast token list"));
 }
@@ -132,8 +130,6 @@ void ExportNotes::AddPush(const std::string& queue, const push::v1::PushSettings
     with_keys_in_paths_.push_back(queue);
   }
   if (HasKeptValues(section)) with_kept_values_.push_back(queue);
-  // IronMQ's queues are named PROJECT.NAME.
-  if (!settings.has_ironmq() && absl::StrContains(queue, '.')) perhaps_iron_.push_back(queue);
   if (HasFieldsOfANewerNode(settings)) with_unknown_fields_.push_back(queue + " (push)");
 }
 
@@ -146,12 +142,6 @@ std::vector<std::string> ExportNotes::Lines(Client* client) const {
                 &lines);
   AddExportLine("header values, or secret parts of URLs, of", with_kept_values_,
                 "For another cluster, replace each keep with {env: NAME} or {file: PATH}", &lines);
-  if (!perhaps_iron_.empty() && !CheckNodeKnowsNewerPush("ironmq", client).ok()) {
-    AddExportLine("whether IronMQ's API made", perhaps_iron_,
-                  "The node is too old to show that. To keep IronMQ's headers, add 'ironmq: "
-                  "{project: ID, name: NAME}' under push",
-                  &lines);
-  }
   AddExportLine("the pauses of", paused_, "In another cluster, they hand out their jobs", &lines);
   AddExportLine("the pauses of the groups", paused_groups_,
                 "To declare one, add 'paused: true' to the group", &lines);

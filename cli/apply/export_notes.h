@@ -39,7 +39,6 @@ class ExportNotes {
   std::vector<std::string> with_kept_values_;
   std::vector<std::string> with_keys_in_paths_;
   std::vector<std::string> with_default_retry_;
-  std::vector<std::string> perhaps_iron_;  // if the node is too old to show it
   std::vector<std::string> with_unknown_fields_;
 };
 

@@ -79,13 +79,11 @@ bool OverridesAnything(const v1::GroupOverrides& overrides) {
 
 // The step's call names only the fields that differ. Without differences, it has no call.
 ApplyStep GroupStepBetween(const v1::GroupOverrides& stored, v1::UpdateGroupRequest request) {
-  ApplyStep step = {
-      .kind = ApplyStep::Kind::kGroup,
-      .queue = request.queue(),
-      .name = request.group(),
-      .differences =
-          DiffSections(WriteGroupSection(stored), WriteGroupSection(request.overrides())),
-      .level = request.overrides().has_max_jobs() ? kLevelOfGroupCaps : kLevelOfGroupOverrides};
+  ApplyStep step = {.kind = ApplyStep::Kind::kGroup,
+                    .queue = request.queue(),
+                    .name = request.group(),
+                    .differences = DiffSections(WriteGroupSection(stored),
+                                                WriteGroupSection(request.overrides()))};
   if (step.differences.empty()) return step;
   if (!OverridesAnything(stored)) step.action = ApplyStep::Action::kCreate;
   std::set<std::string> paths;

@@ -193,8 +193,7 @@ absl::Status ReadIronKeys(const YamlNode& section, const push::v1::PushSettings&
   return node->Error("expected {project: ID, name: NAME}, or false");
 }
 
-// Of the newer fields, it names only those that change, so an older node accepts whatever it has
-// already.
+// Names only those of kSeparatelyNamedPushFields that change, since some need a permission.
 void NameChangedPushFields(const push::v1::PushSettings& stored, DeclaredPush* declared) {
   push::v1::UpdatePushRequest* const request = &declared->request;
   request->mutable_update_mask()->clear_paths();
@@ -209,11 +208,6 @@ void NameChangedPushFields(const push::v1::PushSettings& stored, DeclaredPush* d
                                                                         field, field)) {
       request->mutable_update_mask()->add_paths(path);
     }
-  }
-  // After a failover, the request may reach a node that would ignore the filters. Such a node
-  // rejects this path.
-  if (HasPushFilters(request->settings())) {
-    request->mutable_update_mask()->add_paths("send_attributes");
   }
 }
 

@@ -53,7 +53,7 @@ const FileKeys& QueueFileKeys() {
   return *kKeys;
 }
 
-// Fills in the defaults, also of options that an older node lacks, and drops an inherited policy.
+// Fills in the defaults, and drops an inherited policy.
 v1::Queue WithOwnOptions(const v1::Queue& queue) {
   QueueOptions options;
   // The machine accepts more than the API does.
@@ -117,13 +117,12 @@ absl::Status CheckBurstKeys(const YamlNode& section, const v1::Queue& queue) {
 }  // namespace
 
 absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
-                                           const v1::RetryPolicy& default_retry,
-                                           FeatureLevel level) {
+                                           const v1::RetryPolicy& default_retry) {
   v1::UpdateQueueRequest request;
   v1::Queue* const queue = request.mutable_queue();
   queue->set_name(section.key);
   const bool is_sqs = section.Find("sqs") != nullptr;
-  if (is_sqs) RETURN_IF_ERROR(ReadSqsKey(section, level, queue));
+  if (is_sqs) RETURN_IF_ERROR(ReadSqsKey(section, queue));
   RETURN_IF_ERROR(ReadFileKeys(section, QueueFileKeys(),
                                {"schedules", "push", "groups", "group-ordered", "labels", "sqs"},
                                queue));

@@ -13,11 +13,10 @@
 namespace holdfast {
 
 // Returns the queue as the server would store it. A partial retry policy is completed from
-// `default_retry`. The keys `schedules`, `push` and `groups` are left to the caller. `level`
-// matters only with the key `sqs`, whose options the other keys override.
+// `default_retry`. The keys `schedules`, `push` and `groups` are left to the caller. The other
+// keys override the options of the key `sqs`.
 absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
-                                           const v1::RetryPolicy& default_retry,
-                                           FeatureLevel level);
+                                           const v1::RetryPolicy& default_retry);
 // The options that differ from their defaults.
 YamlNode WriteQueueSection(const v1::Queue& queue);
 
@@ -25,7 +24,7 @@ YamlNode WriteQueueSection(const v1::Queue& queue);
 // default at the cluster's `level`.
 v1::Queue ComparableQueue(v1::Queue queue, FeatureLevel level);
 
-// Sets only the options that differ, so it needs no higher feature level than they do.
+// Sets only the options that differ.
 v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Queue& wanted);
 
 }  // namespace holdfast

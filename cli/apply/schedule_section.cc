@@ -5,9 +5,7 @@
 
 #include "base/status_macros.h"
 #include "cli/apply/file_keys.h"
-#include "queue/model/command.h"
 #include "server/api/validation.h"
-#include "server/engine/codec/command_codec.h"
 #include "server/services/schedule/schedule_messages.h"
 #include "server/services/schedule/schedule_spec.h"
 
@@ -75,14 +73,6 @@ absl::StatusOr<DeclaredSchedule> ReadScheduleSection(const YamlNode& section,
   view.row.spec = EncodeScheduleSpec(spec);
   RETURN_IF_ERROR(
       FillSchedule(view, ScheduleParts::kWithJob, LogDuration(), &declared.result, nullptr));
-  Command command;
-  auto& put = command.body.emplace<PutScheduleCommand>();
-  put.queue = queue;
-  put.name = section.key;
-  put.spec = view.row.spec;
-  std::string encoded = EncodeCommand(command);
-  FitToLevel(kFirstLevel, &encoded);  // a key without a scope works at every level
-  declared.level = LevelOf(std::string_view(encoded));
   return declared;
 }
 

@@ -11,14 +11,12 @@
 #include "absl/status/statusor.h"
 #include "cli/apply/yaml/yaml_node.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
-#include "queue/model/feature_level.h"
 
 namespace holdfast {
 
 struct DeclaredSchedule {
   schedule::v1::PutScheduleRequest request;
-  schedule::v1::Schedule result;     // the definition as the server would report it
-  FeatureLevel level = kFirstLevel;  // that can store it
+  schedule::v1::Schedule result;  // the definition as the server would report it
 };
 
 absl::StatusOr<DeclaredSchedule> ReadScheduleSection(const YamlNode& section,

@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "cli/apply/apply_checks.h"
 #include "cli/apply/file_keys.h"
 #include "queue/model/records.h"
 #include "server/api/message_options.h"
@@ -165,34 +164,11 @@ absl::Status CompleteDeclaredSqsQueue(const YamlNode& section, const v1::Queue& 
 
 }  // namespace
 
-absl::StatusOr<FeatureLevel> FetchLevelForSqs(const std::string& queue, Client* client) {
-  if (FetchOwnPermissions(client).MayAll(auth::Permission::kMonitor)) {
-    const auto cluster = client->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-    if (cluster.ok()) {
-      return cluster->feature_level() < sqs::kLevelOfSharedSettings.value()
-                 ? kLevelOfLabels
-                 : sqs::kLevelOfSharedSettings;
-    }
-  }
-  // This update changes nothing, because the revision is wrong. The node checks the level first.
-  v1::UpdateQueueRequest probe;
-  probe.mutable_queue()->set_name(queue);
-  probe.mutable_queue()->set_group_balance(1);
-  probe.mutable_update_mask()->add_paths("group_balance");
-  probe.set_expected_revision(1);
-  const absl::Status status = client->Call(&v1::Holdfast::Stub::UpdateQueue, probe).status();
-  if (status.ok() || absl::IsAborted(status)) return sqs::kLevelOfSharedSettings;
-  // An older node does not know the option.
-  if (absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status)) return kLevelOfLabels;
-  return status;
-}
-
-absl::Status ReadSqsKey(const YamlNode& section, FeatureLevel level, v1::Queue* queue) {
+absl::Status ReadSqsKey(const YamlNode& section, v1::Queue* queue) {
   const YamlNode& attributes = *section.Find(kSqsKey);
   RETURN_IF_ERROR(CheckSqsKeys(section, attributes));
   // The flag --sqs-max-delay limits SQS clients, not the operator.
-  const sqs::AttributeRules rules = {.level = level,
-                                     .delay_seconds_max = sqs::kLongDelaySecondsMax};
+  const sqs::AttributeRules rules = {.delay_seconds_max = sqs::kLongDelaySecondsMax};
   sqs::GivenAttributes type;
   if (sqs::IsFifoName(section.key)) type.emplace_back("FifoQueue", "true");
   QueueRecord draft;

@@ -12,18 +12,12 @@
 
 #include "absl/status/statusor.h"
 #include "cli/apply/yaml/yaml_node.h"
-#include "client/client.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
-#include "queue/model/feature_level.h"
 
 namespace holdfast {
 
-// The cluster's feature level, as far as CreateQueue's result depends on it. It needs `monitor`, or
-// else `manage` for the queue. Errors: those of the calls.
-absl::StatusOr<FeatureLevel> FetchLevelForSqs(const std::string& queue, Client* client);
-
 // Gives `queue` the options that CreateQueue would. REQUIRES: the queue's `section` has the key.
-absl::Status ReadSqsKey(const YamlNode& section, FeatureLevel level, v1::Queue* queue);
+absl::Status ReadSqsKey(const YamlNode& section, v1::Queue* queue);
 
 // The last step in reading any queue's section. It keeps the stored SQS settings that the file does
 // not declare, and keeps the lease and the visibility timeout in step.

@@ -135,10 +135,6 @@ absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, Cli
   ASSIGN_OR_RETURN(const auto response,
                    CallTokens<auth::v1::CreateTokenResponse>(client, "CreateToken", request));
   const std::string& secret = arguments.sqs ? response.sqs_secret_access_key() : response.secret();
-  if (arguments.sqs && secret.empty()) {
-    return absl::FailedPreconditionError(
-        "the node is too old for --sqs, and created an ordinary token: revoke it, and upgrade");
-  }
   if (!secret.empty()) WarnIfTokenFileIsPublic();
   if (response.tokens_are_optional()) {
     std::fputs(

@@ -15,7 +15,6 @@ holdfast_package(
         "//client",
         "//proto/google/rpc",
         "//proto/holdfast/backup/v1:backup",
-        "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",

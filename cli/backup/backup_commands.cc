@@ -144,7 +144,7 @@ absl::StatusOr<BackupDownload::Options> DownloadOptionsOf(const BackupArguments&
 // The backup is good even if the cluster never hears of it.
 void RecordBackupOrWarn(const BackupDownload::Options& options, const backup::v1::Header& header) {
   const absl::Status status = RecordStoredBackup(options, header);
-  if (status.ok() || absl::IsUnimplemented(status)) return;
+  if (status.ok()) return;
   WarnOfBackup(absl::StrCat("the backup is complete, but the cluster's metric does not show it: ",
                             Printable(std::string(status.message()))));
 }
@@ -373,12 +373,6 @@ void WarnOfPushLosses(const CliContext& context, const QueueRestorer::Counts& co
         "restored jobs lose their push statuses below feature level 10, so subscribers that had "
         "them get them again (jobs: ",
         counts.statuses_lost, ")"));
-  }
-  for (const std::string& name : pushes.iron_queues()) {
-    WarnOfBackup(absl::StrCat("queue '", Printable(name),
-                              "' now pushes without IronMQ's headers and error queue, because the "
-                              "node is too old to set them. To get them, delete it, create it "
-                              "through IronMQ's API, and restore it again"));
   }
 }
 

@@ -3,7 +3,6 @@
 #include <functional>
 #include <random>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "base/grpc_deadline.h"
@@ -11,7 +10,6 @@
 #include "client/channel.h"
 #include "client/nodes.h"
 #include "client/status.h"
-#include "client/unknown_method.h"
 #include "server/services/backup/backup_format.h"
 #include "server/services/backup/shard_decoder.h"
 
@@ -32,16 +30,13 @@ ChannelOptions BackupChannelOptions(const BackupDownload::Options& options) {
           .credentials = options.credentials};
 }
 
-// UNIMPLEMENTED: the node is too old.
 absl::Status CallBackupNode(const Node& node, absl::Duration timeout,
                             const std::function<grpc::Status(grpc::ClientContext*)>& call) {
   const MonotonicTime deadline = MonotonicTime::Now() + timeout;
-  const auto send = [&] {
-    grpc::ClientContext context;
-    context.set_deadline(GrpcDeadline(deadline));
-    return FromGrpcAt(node.endpoint(), call(&context));
-  };
-  return ConfirmUnknownMethod(node, send(), deadline, send);
+  RETURN_IF_ERROR(node.CheckVersion(deadline));
+  grpc::ClientContext context;
+  context.set_deadline(GrpcDeadline(deadline));
+  return FromGrpcAt(node.endpoint(), call(&context));
 }
 
 // A node with a damaged disk stops, and another try would only hide the cause.
@@ -67,19 +62,6 @@ absl::Status AtAnyBackupEndpoint(const BackupDownload::Options& options,
   }
 }
 
-// A node of an earlier version takes each call for its own, and so misreads a proxy's doing.
-absl::Status WithBackupProxyHint(const absl::Status& status) {
-  if (!absl::StartsWith(status.message(), "the node has restarted or ended this backup") &&
-      !absl::StartsWith(status.message(), "another node serves this backup_id:") &&
-      !absl::EndsWith(status.message(), " is out of order")) {
-    return status;
-  }
-  return absl::FailedPreconditionError(
-      absl::StrCat("if a proxy spreads the calls over several nodes, upgrade all nodes or connect "
-                   "to one of them. Otherwise, ",
-                   status.message()));
-}
-
 }  // namespace
 
 absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
@@ -97,18 +79,7 @@ absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
         CallBackupNode(node, options_.timeout, [&](grpc::ClientContext* context) {
           return stub_->BeginBackup(context, request, &response);
         });
-    if (absl::IsUnimplemented(status)) {
-      return absl::UnimplementedError(
-          absl::StrCat(endpoint, " runs a version without online backups: upgrade it first"));
-    }
-    RETURN_IF_ERROR(WithBackupProxyHint(status));
-    // Two nodes would each serve their own cut under the same id.
-    if (backup_id_ != 0 && response.node_id() != node_id_) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          endpoint,
-          " is a proxy that spreads the calls over several nodes, and one of them is too "
-          "old to pass them on. Upgrade all nodes, or connect to one of them"));
-    }
+    RETURN_IF_ERROR(status);
     backup_id_ = request.backup_id();
     node_id_ = response.node_id();
     request.set_node_id(node_id_);
@@ -144,7 +115,7 @@ absl::StatusOr<std::string> BackupDownload::ReadChunk(ShardId shard, uint64_t nu
     const absl::Status status = FromGrpc(stub_->ReadBackup(&context, request, &response));
     if (status.ok()) break;
     if (!IsWorthAnotherTry(status) || MonotonicTime::Now() + kDownloadRetryPause >= deadline) {
-      return WithBackupProxyHint(status);
+      return status;
     }
     PauseDownload(kDownloadRetryPause);
   }
@@ -202,7 +173,7 @@ void BackupDownload::Release() {
 absl::Status RecordStoredBackup(const BackupDownload::Options& options,
                                 const backup::v1::Header& header) {
   backup::v1::RecordBackupRequest request;
-  // The node gets back the header that it sent, so encryption asks nothing of its version.
+  // The node gets back the header that it sent, without the encryption's fields.
   *request.mutable_header() = header;
   request.mutable_header()->set_format(kBackupFormat);
   request.mutable_header()->clear_key_id();

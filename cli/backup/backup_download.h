@@ -55,13 +55,13 @@ class BackupDownload {
   const Options options_;
   std::unique_ptr<backup::v1::Backup::Stub> stub_;
   uint64_t backup_id_ = 0;  // 0: the node holds nothing
-  uint64_t node_id_ = 0;    // 0: the node's version does not say
+  uint64_t node_id_ = 0;
   backup::v1::Header header_;
   MonotonicTime next_read_;
 };
 
 // Tells the cluster that this backup is complete and stored. Tries all endpoints until the timeout.
-// Errors: those of RecordBackup in backup.proto; UNIMPLEMENTED if the nodes are too old.
+// Errors: those of RecordBackup in backup.proto.
 absl::Status RecordStoredBackup(const BackupDownload::Options& options,
                                 const backup::v1::Header& header);
 

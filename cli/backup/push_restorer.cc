@@ -17,10 +17,10 @@ namespace holdfast {
 namespace {
 
 // It sets the oldest secrets that still sign. Its `settings` have all of them.
-push::v1::UpdatePushRequest SavedPushRequest(const std::string& queue,
-                                             const PushSettings& settings) {
+absl::StatusOr<push::v1::UpdatePushRequest> SavedPushRequest(const QueueRecord& queue) {
+  ASSIGN_OR_RETURN(const PushSettings settings, DecodePushSettings(queue.push->settings));
   push::v1::UpdatePushRequest request;
-  request.set_queue(queue);
+  request.set_queue(queue.name);
   request.mutable_update_mask()->add_paths("*");
   FillPushSettings(settings,
                    LogTime::FromMicros(static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()))),
@@ -28,6 +28,8 @@ push::v1::UpdatePushRequest SavedPushRequest(const std::string& queue,
   const auto name = [&request](const char* path) {
     request.mutable_update_mask()->add_paths(path);
   };
+  if (!settings.iron_project.empty()) name("ironmq");
+  if (!settings.error_queue.empty()) name("error_queue");
   if (settings.send_attributes) name("send_attributes");
   if (!settings.no_retry_statuses.empty()) name("no_retry_statuses");
   if (settings.secret_per_subscriber) name("secret_per_subscriber");
@@ -62,27 +64,13 @@ absl::Status RestoreNewerSecrets(const std::string& queue,
 
 }  // namespace
 
-absl::StatusOr<PushRestorer::Plan> PushRestorer::PlanFor(const QueueRecord& queue) const {
-  ASSIGN_OR_RETURN(const PushSettings settings, DecodePushSettings(queue.push->settings));
-  Plan plan = {.request = SavedPushRequest(queue.name, settings)};
-  if (settings.iron_project.empty() && settings.error_queue.empty()) return plan;
-  // Version 0.2 can have these settings, but only IronMQ's API sets them there.
-  const absl::Status known = CheckNodeKnowsNewerPush("ironmq", client_);
-  plan.loses_iron = absl::IsUnimplemented(known);
-  if (plan.loses_iron) return plan;
-  RETURN_IF_ERROR(known);
-  plan.request.mutable_update_mask()->add_paths("ironmq");
-  plan.request.mutable_update_mask()->add_paths("error_queue");
-  return plan;
-}
-
 absl::Status PushRestorer::Check(const QueueRecord& queue) const {
-  ASSIGN_OR_RETURN(const Plan plan, PlanFor(queue));
-  return RehearsePushUpdate(plan.request, client_);
+  ASSIGN_OR_RETURN(const auto request, SavedPushRequest(queue));
+  return RehearsePushUpdate(request, client_);
 }
 
 absl::Status PushRestorer::Restore(const QueueRecord& queue) {
-  ASSIGN_OR_RETURN(const Plan plan, PlanFor(queue));
+  ASSIGN_OR_RETURN(const auto request, SavedPushRequest(queue));
   if (pushes_ == RestoredPushes::kPause && PushesToUrls(queue)) {
     v1::PauseQueueRequest pause;
     pause.set_queue(queue.name);
@@ -91,9 +79,8 @@ absl::Status PushRestorer::Restore(const QueueRecord& queue) {
     RETURN_IF_ERROR(client_->Call(&v1::Holdfast::Stub::PauseQueue, pause).status());
     paused_queues_.push_back(queue.name);
   }
-  if (plan.loses_iron) iron_queues_.push_back(queue.name);
-  RETURN_IF_ERROR(SendPushUpdate(plan.request, client_).status());
-  const push::v1::PushSettings& saved = plan.request.settings();
+  RETURN_IF_ERROR(SendPushUpdate(request, client_).status());
+  const push::v1::PushSettings& saved = request.settings();
   if (!saved.secret_per_subscriber()) {
     return RestoreNewerSecrets(queue.name, std::nullopt, saved.secrets(), client_);
   }

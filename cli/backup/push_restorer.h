@@ -9,9 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "client/client.h"
-#include "proto/holdfast/push/v1/push.pb.h"
 #include "queue/model/records.h"
 #include "server/services/backup/restored_push.h"
 
@@ -29,20 +27,11 @@ class PushRestorer {
   absl::Status Restore(const QueueRecord& queue);
 
   const std::vector<std::string>& paused_queues() const { return paused_queues_; }
-  // The queues that have lost IronMQ's headers or their error queue, because the node is too old.
-  const std::vector<std::string>& iron_queues() const { return iron_queues_; }
 
  private:
-  struct Plan {
-    push::v1::UpdatePushRequest request;
-    bool loses_iron = false;
-  };
-  absl::StatusOr<Plan> PlanFor(const QueueRecord& queue) const;
-
   Client* const client_;
   const RestoredPushes pushes_;
   std::vector<std::string> paused_queues_;
-  std::vector<std::string> iron_queues_;
 };
 
 }  // namespace holdfast

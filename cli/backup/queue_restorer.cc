@@ -11,11 +11,9 @@
 #include "base/status_macros.h"
 #include "cli/backup/restored_spec.h"
 #include "cli/flags/label_flags.h"
-#include "cli/flags/node_checks.h"
 #include "client/duration.h"
 #include "client/status.h"
 #include "google/rpc/error_details.pb.h"
-#include "proto/holdfast/manage/v1/waits.pb.h"
 #include "queue/model/command.h"
 #include "queue/model/job_views.h"
 #include "queue/model/option_table.h"
@@ -59,7 +57,7 @@ absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = 
 
 bool HasDefaultOptions(v1::Queue queue, FeatureLevel level) {
   if (level < kLevelOfKeptOrder && queue.cancel_mode() == v1::CANCEL_MODE_NOW) {
-    queue.clear_cancel_mode();  // older nodes report their default so
+    queue.clear_cancel_mode();  // the default below that level
   }
   queue.mutable_labels()->erase(std::string(kUnmatchedLabel));  // from an interrupted restore
   queue.mutable_labels()->erase(kAppliedLabel);
@@ -97,41 +95,6 @@ absl::Status RestorePause(const QueueRecord& record, LogDuration wall_shift, Cli
   request.set_allow_missing(true);
   if (record.paused_until != LogTime::Never()) *request.mutable_duration() = ToProto(left);
   return client->Call(&JobStub::PauseQueue, request).status();
-}
-
-// A node that is older than level 6 would drop these things silently. A later one checks the level
-// itself.
-absl::Status CheckNodeKnowsLevel6(const QueueRecord& record, Client* client) {
-  const bool has_groups =
-      !record.groups.empty() || NonDefaultOptions(record.options, kGroupOptionFields) != 0;
-  const bool has_labels = !record.options.labels.empty();
-  if (!has_groups && !has_labels && record.options.dead_letter_queue.empty())
-    return absl::OkStatus();
-  v1::ListGroupsRequest request;
-  request.set_queue(record.name);
-  request.set_page_size(1);
-  const absl::Status status = client->Call(&JobStub::ListGroups, request).status();
-  if (!absl::IsUnimplemented(status)) return absl::IsNotFound(status) ? absl::OkStatus() : status;
-  return absl::FailedPreconditionError(absl::StrCat(
-      "queue '", record.name, "' uses ",
-      has_groups   ? "groups"
-      : has_labels ? "labels"
-                   : "dead letters",
-      ", which need feature level 6. Upgrade all nodes, ", "then run holdfast cluster upgrade"));
-}
-
-// The same for level 7. `feature` ends the sentence that begins with the queue.
-absl::Status CheckNodeKnowsLevel7(const std::string& queue, const char* feature, Client* client) {
-  manage::v1::ListTransitRequest request;
-  request.set_queue(queue);
-  const absl::Status status =
-      client
-          ->Call<manage::v1::ListTransitResponse>("/holdfast.manage.v1.Manage/ListTransit", request)
-          .status();
-  if (!absl::IsUnimplemented(status)) return absl::IsNotFound(status) ? absl::OkStatus() : status;
-  return absl::FailedPreconditionError(
-      absl::StrCat("queue '", queue, "' ", feature, ", which needs feature level 7. ",
-                   "Upgrade all nodes, then run holdfast cluster upgrade"));
 }
 
 bool IsRejectionByFullGroup(const google::rpc::Status& error) {
@@ -186,11 +149,6 @@ absl::Status QueueRestorer::FindOverriddenGroups(Target* target) {
   return absl::OkStatus();
 }
 
-absl::Status QueueRestorer::RequireGroupCaps() {
-  if (std::exchange(knows_group_caps_, true)) return absl::OkStatus();
-  return CheckNodeKnowsField("holdfast.v1.Queue.group_max_jobs", "--group-max-jobs", client_);
-}
-
 absl::Status QueueRestorer::BeginShard(const ShardSnapshotDescriptor& descriptor) {
   shard_ = descriptor.shard;
   return absl::OkStatus();
@@ -226,21 +184,6 @@ absl::Status QueueRestorer::OnOtherRow(Table table, std::string_view key, std::s
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (queue.push != nullptr) push_queues_.insert(queue.name);
   if (!names_.contains(queue.name)) return absl::OkStatus();
-  RETURN_IF_ERROR(CheckNodeKnowsLevel6(queue, client_));
-  if (queue.options.cancel_mode == CancelMode::kWait) {
-    RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "uses --cancel wait", client_));
-  }
-  if (queue.options.back_after_attempts != 0) {
-    RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "uses --back-after-attempts", client_));
-  }
-  if (queue.options.group_balance != 0) {
-    RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "uses --group-balance", client_));
-  }
-  if (queue.options.group_max_jobs != 0) RETURN_IF_ERROR(RequireGroupCaps());
-  const bool has_overrides = queue.groups->overridden.groups > 0;
-  if (has_overrides) {
-    RETURN_IF_ERROR(CheckNodeKnowsLevel7(queue.name, "has a group with overrides", client_));
-  }
   ASSIGN_OR_RETURN(const bool exists, OpenTarget(queue.name));
   Target& target = targets_[queue.name];
   shard_targets_[queue.id] = &target;
@@ -248,7 +191,7 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
       exists && !MatchesAcrossClockSteps(target.queue.create_time(), queue.created);
   target.is_original = exists && !is_recreated;
   if (!target.is_original) omissions_.NoteLostQueue(queue);
-  if (has_overrides) RETURN_IF_ERROR(FindOverriddenGroups(&target));
+  if (queue.groups->overridden.groups > 0) RETURN_IF_ERROR(FindOverriddenGroups(&target));
   // Producers recreate a deleted queue at once, but without its options.
   const bool is_blank = !exists || HasDefaultOptions(target.queue, level_);
   const bool lacks_push = queue.push != nullptr && !target.queue.pushes();
@@ -273,8 +216,6 @@ absl::Status QueueRestorer::OnSchedule(const ScheduleKey& key) {
 
 absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
   if (!names_.contains(row.queue) || row.state == BatchState::kFinished) return absl::OkStatus();
-  if (row.is_strict)
-    RETURN_IF_ERROR(CheckNodeKnowsLevel7(row.queue, "has a strict batch", client_));
   RestoredBatch& batch = batches_.emplace_back(key_prefix_, row, level_);
   shard_batches_[id] = &batch;
   return batch.LookUp(client_);
@@ -286,7 +227,6 @@ absl::Status QueueRestorer::OnGroup(const GroupRecord& group) {
       target->second->overridden_groups.contains(group.name)) {
     return absl::OkStatus();
   }
-  if (group.state.overrides->max_jobs.has_value()) RETURN_IF_ERROR(RequireGroupCaps());
   v1::UpdateGroupRequest request;
   request.set_queue(target->second->request.queue());
   request.set_group(group.name);

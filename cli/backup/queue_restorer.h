@@ -184,8 +184,6 @@ class QueueRestorer final : public BackupVisitor {
   // Reads the running queue into its target. False if it does not exist.
   absl::StatusOr<bool> OpenTarget(const std::string& name);
   absl::Status FindOverriddenGroups(Target* target);
-  // An older node would drop a limit on a group's jobs silently.
-  absl::Status RequireGroupCaps();
   // nullptr: the job is in no batch that is restored.
   RestoredBatch* BatchOf(const Job& job) const;
   // False if the running queue has room for a payload of that size while it is empty.
@@ -241,7 +239,6 @@ class QueueRestorer final : public BackupVisitor {
   const std::string key_prefix_;
   Counts counts_;
   absl::Status full_group_;  // the first rejection by one
-  bool knows_group_caps_ = false;
   RestoreOmissions omissions_;
   std::map<std::string, Target> targets_;
   std::deque<RestoredBatch> batches_;

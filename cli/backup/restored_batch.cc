@@ -50,11 +50,6 @@ absl::Status RestoredBatch::LookUp(Client* client) {
   request.set_name(row_.name);
   const absl::StatusOr<v1::Batch> running = client->Call(&v1::Holdfast::Stub::GetBatch, request);
   if (absl::IsNotFound(running.status())) return absl::OkStatus();
-  if (absl::IsUnimplemented(running.status())) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "queue '", row_.queue, "' has batches, which need feature level 6. Upgrade all nodes, ",
-        "then run holdfast cluster upgrade"));
-  }
   RETURN_IF_ERROR(running.status());
   if (running->state() != v1::BATCH_STATE_OPEN) {
     found_ = Found::kClosed;

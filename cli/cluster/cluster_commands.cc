@@ -14,7 +14,6 @@
 #include "cli/cluster/node_argument.h"
 #include "cli/flags/confirmation.h"
 #include "cli/flags/context.h"
-#include "queue/model/feature_level.h"
 
 namespace holdfast {
 namespace {
@@ -44,7 +43,7 @@ void CallAndPrint(CliContext* context,
 
 // A fourth voter adds neither safety nor capacity to a cluster that keeps everything everywhere.
 void SuggestPlacement(const CliContext& context, const v1::ClusterView& view) {
-  if (view.replicas() != 0 || view.feature_level() < kLevelOfPlacement.value()) return;
+  if (view.replicas() != 0) return;
   if (std::ranges::count(view.members(), v1::MEMBER_STATE_VOTER, &v1::Member::state) != 4) return;
   context.Say(context.Pastable(
       "hint: every node keeps every job, so a fourth node adds no capacity. To spread the shards "
@@ -84,33 +83,14 @@ void RunMoveMember(CliContext* context, const ClusterArguments& arguments) {
   CallAndPrint(context, &v1::Cluster::Stub::UpdateMemberAddress, request);
 }
 
-// An old node would ignore or not know the request. nullopt: `context` has reported a failure.
-std::optional<v1::ClusterView> FetchViewForStandbys(CliContext* context) {
-  auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-  if (!view.has_value()) return std::nullopt;
-  const absl::Status level = CheckLevelHasStandbys(*view);
-  if (level.ok()) return view;
-  context->Fail(level);
-  return std::nullopt;
-}
-
 void RunAddMember(CliContext* context, const ClusterArguments& arguments) {
-  if (arguments.standby && !FetchViewForStandbys(context).has_value()) return;
   v1::AddMemberRequest request;
   request.set_node_id(arguments.node);
   request.set_address(arguments.address);
-  // A node that ignores `standby` must not add a voter in another region.
   request.set_learner(arguments.learner || arguments.standby);
   request.set_standby(arguments.standby);
   const auto view = context->Call(&v1::Cluster::Stub::AddMember, request);
   if (!view.has_value()) return;
-  const auto added = std::ranges::find(view->members(), arguments.node, &v1::Member::node_id);
-  if (arguments.standby && (added == view->members().end() || !added->has_standby())) {
-    return context->Fail(absl::UnimplementedError(absl::StrCat(
-        "the version of node ", view->node_id(), " ignores --standby, so node ", arguments.node,
-        " is a member, but not a standby. Upgrade all nodes, and run holdfast cluster demote ",
-        arguments.node)));
-  }
   PrintView(context, *view);
   SuggestJoin(context, *view, arguments.node);
   if (!request.learner()) SuggestPlacement(*context, *view);
@@ -127,7 +107,7 @@ void RunReplaceMember(CliContext* context, const ClusterArguments& arguments) {
 }
 
 void RunDemoteMember(CliContext* context, const ClusterArguments& arguments) {
-  const auto view = FetchViewForStandbys(context);
+  const auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
   if (!view.has_value()) return;
   if (const std::string risk = RiskOfDemotion(*view, arguments.node); !risk.empty()) {
     std::fprintf(stderr, "holdfast: warning: %s\n", risk.c_str());

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "queue/model/feature_level.h"
 #include "server/cluster/status/finding_list.h"
 
 namespace holdfast {
@@ -175,13 +174,6 @@ bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node) {
 
 bool IsPlaced(const v1::ClusterView& view) {
   return !view.shards().empty() && !view.shards(0).nodes().empty();
-}
-
-absl::Status CheckLevelHasStandbys(const v1::ClusterView& view) {
-  if (view.feature_level() >= kLevelOfStandbys.value()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "a standby needs feature level ", kLevelOfStandbys.value(), ", but the cluster has ",
-      std::max(view.feature_level(), 1u), ": upgrade all nodes, and run holdfast cluster upgrade"));
 }
 
 std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node) {

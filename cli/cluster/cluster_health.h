@@ -30,9 +30,6 @@ bool HasTooFewReplicas(const v1::ClusterView& view, const v1::ShardStatus& shard
 // REQUIRES: the answer to GetCluster.
 bool DoesQuorumNeedNode(const v1::ClusterView& view, uint64_t node);
 
-// FAILED_PRECONDITION: the cluster's feature level has no standbys.
-absl::Status CheckLevelHasStandbys(const v1::ClusterView& view);
-
 // What the cluster would lose if the node became a standby. Empty: nothing, or the cluster refuses.
 std::string RiskOfDemotion(const v1::ClusterView& view, uint64_t node);
 

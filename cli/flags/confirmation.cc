@@ -152,8 +152,7 @@ bool ConfirmQueueDeletion(CliContext* context, const std::string& queue) {
   if (!jobs.empty()) parts.push_back(jobs + SuspendedJobsNote(counts->suspended()));
   for (const auto fetch : {FetchSubscribersAtStake, FetchSchedulesAtStake, FetchBatchesAtStake}) {
     const QueueDependents found = fetch(&context->client(), queue);
-    // A missing queue has none, and neither has a node that lacks the call.
-    if (absl::IsNotFound(found.status) || absl::IsUnimplemented(found.status)) continue;
+    if (absl::IsNotFound(found.status)) continue;  // a missing queue has none
     if (!found.status.ok()) {
       context->Fail(found.status);
       return false;

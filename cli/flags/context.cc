@@ -134,11 +134,6 @@ bool CliContext::Warn(const WarningKind& kind, const std::string& queue,
 
 void CliContext::Fail(const absl::Status& status) {
   if (credentials_unusable_) return;
-  // Released nodes send no reason with this error, so only its text tells it from our own.
-  if (absl::IsUnimplemented(status) &&
-      (status.message().empty() || status.message() == "This node has no such method.")) {
-    return Fail(absl::UnimplementedError("the node's version does not support this command"));
-  }
   const bool unreachable =
       absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
   const std::string reason = DetailsOf(status).reason;

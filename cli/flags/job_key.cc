@@ -1,6 +1,5 @@
 #include "cli/flags/job_key.h"
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/shell_command.h"
 #include "base/status_macros.h"
@@ -9,18 +8,6 @@
 #include "cli/flags/values.h"
 
 namespace holdfast {
-namespace {
-
-// Version 0.2 ignores the key, and rejects the request for the field that the key replaces.
-bool IsComplaintAboutMissingId(const absl::Status& status) {
-  const auto names = [&status](const char* field) {
-    return absl::StartsWith(status.message(), field);
-  };
-  return absl::IsInvalidArgument(status) &&
-         (names("job_id: ") || names("job_ids: ") || names("target: "));
-}
-
-}  // namespace
 
 CLI::Option* AddJobKeyFlags(CLI::App* command, std::optional<v1::JobKey>* key) {
   CLI::Option* queue = command->get_option_no_throw("--queue");
@@ -96,17 +83,6 @@ std::string UnknownKeyText(const v1::JobKey& key) {
 }
 
 void FailWithKey(CliContext* context, const v1::JobKey& key, const absl::Status& status) {
-  const bool misses_key = absl::IsInvalidArgument(status) &&
-                          absl::StartsWith(status.message(), "key.dedup_key: must not be empty");
-  if (key.parent_id() != 0 && (misses_key || IsComplaintAboutMissingId(status))) {
-    return context->Fail(absl::UnimplementedError(
-        "the node's version is too old to find a job by its parent. Upgrade all nodes"));
-  }
-  if (IsComplaintAboutMissingId(status)) {
-    return context->Fail(absl::UnimplementedError(
-        "the node's version is too old to find a job by its dedup key. Upgrade all nodes, or use "
-        "the job's id"));
-  }
   if (!absl::IsNotFound(status)) return context->Fail(status);
   context->SetExit(kExitNothing);
   // An unknown key gives JOB_NOT_FOUND in any queue, so the caller has no permission for this one.

@@ -158,30 +158,11 @@ v1::BatchSpec BatchFlags::ToSpec() const {
   return spec;
 }
 
-std::optional<v1::EnqueueResponse> EnqueueIntoBatch(CliContext* context,
-                                                    const v1::EnqueueRequest& request) {
-  constexpr const char* kTooOld = "the node's version does not support batches";
-  absl::StatusOr<v1::EnqueueResponse> response =
-      context->client().Call(&v1::Holdfast::Stub::Enqueue, request);
-  if (!response.ok()) {
-    const bool misses_jobs = request.jobs().empty() && absl::IsInvalidArgument(response.status()) &&
-                             absl::StartsWith(response.status().message(), "jobs:");
-    context->Fail(misses_jobs ? absl::UnimplementedError(kTooOld) : response.status());
-    return std::nullopt;
-  }
-  if (response->batch_state() == v1::BATCH_STATE_UNSPECIFIED) {
-    context->Fail(absl::UnimplementedError(
-        absl::StrCat(kTooOld, "; the jobs that are listed were enqueued without one")));
-  }
-  return *std::move(response);
-}
-
 bool ChangeBatch(CliContext* context, const std::string& queue, const v1::BatchSpec& spec) {
   v1::EnqueueRequest request;
   request.set_queue(queue);
   *request.mutable_batch() = spec;
-  const std::optional<v1::EnqueueResponse> response = EnqueueIntoBatch(context, request);
-  return response.has_value() && response->batch_state() != v1::BATCH_STATE_UNSPECIFIED;
+  return context->Call(&v1::Holdfast::Stub::Enqueue, request).has_value();
 }
 
 bool CloseBatch(CliContext* context, const std::string& queue, const std::string& name) {

@@ -30,11 +30,6 @@ struct BatchFlags {
   v1::BatchSpec ToSpec() const;
 };
 
-// Sends an enqueue that has a batch. Nothing, after a complaint, if the node refuses it. A node
-// that does not know batches may enqueue the jobs anyway: then there is a complaint and a response
-// without a batch_state.
-std::optional<v1::EnqueueResponse> EnqueueIntoBatch(CliContext* context,
-                                                    const v1::EnqueueRequest& request);
 // An enqueue without jobs, which opens, changes or closes a batch. False after a complaint.
 bool ChangeBatch(CliContext* context, const std::string& queue, const v1::BatchSpec& spec);
 bool CloseBatch(CliContext* context, const std::string& queue, const std::string& name);

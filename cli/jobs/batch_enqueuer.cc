@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
+#include "base/status_macros.h"
 
 namespace holdfast {
 namespace {
@@ -85,10 +86,12 @@ absl::Status BatchEnqueuer::RunStream(const Node& node) {
     return absl::UnavailableError(
         absl::StrCat("no connection within ", absl::FormatDuration(kBatchConnectWithin)));
   }
+  const MonotonicTime deadline = MonotonicTime::Now() + client_->options().timeout;
+  passing_refusal_ = absl::OkStatus();
+  RETURN_IF_ERROR(client_->CheckNode(node, deadline));
   const bool connected = node.channel()->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
   sent_ = 0;
   heard_ = false;
-  passing_refusal_ = absl::OkStatus();
   grpc::ClientContext context;
   client_->warnings()->AskToReject(&context);
   const auto stream = node.holdfast()->EnqueueStream(&context);

@@ -1,9 +1,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
-#include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,7 +14,6 @@
 #include "cli/flags/context.h"
 #include "cli/flags/job_flags.h"
 #include "cli/flags/label_flags.h"
-#include "cli/flags/node_checks.h"
 #include "cli/jobs/batch_commands.h"
 #include "cli/jobs/batch_enqueuer.h"
 #include "cli/jobs/line_jobs.h"
@@ -159,10 +156,6 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     return context->Misuse(absl::InvalidArgumentError(absl::StrCat(
         "with this --count, --request-id may have at most ", kBatchRequestIdBytesMax, " bytes")));
   }
-  if (const char* const option = NewerOptionOf(spec)) {
-    const absl::Status known = CheckNodeKnows(option, &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   nlohmann::json results = nlohmann::json::array();
   const bool has_batch = !arguments.batch.name.empty();
   for (uint64_t left = arguments.count; left > 0;) {
@@ -177,8 +170,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
       request.mutable_batch()->set_close(arguments.batch.close && now == left &&
                                          context->exit_code() == kExitOk);
     }
-    const auto response = has_batch ? EnqueueIntoBatch(context, request)
-                                    : context->Call(&v1::Holdfast::Stub::Enqueue, request);
+    const auto response = context->Call(&v1::Holdfast::Stub::Enqueue, request);
     if (!response.has_value()) {
       // The jobs of earlier calls stay. A last call with an unknown outcome may have closed it.
       const bool is_open = now < left || context->exit_code() == kExitRefused;
@@ -190,7 +182,6 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
       return AwaitEnqueuedJob(context, arguments.queue, response->results(0), *arguments.wait);
     }
     PrintResults(context, *response, &results);
-    if (has_batch && response->batch_state() == v1::BATCH_STATE_UNSPECIFIED) break;
     if (now == left && response->batch_state() == v1::BATCH_STATE_OPEN)
       SayBatchIsOpen(arguments.batch);
     left -= now;
@@ -236,16 +227,10 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
     progress.End();
     say(text);
   });
-  std::set<std::string_view> checked;
   const auto next = [&](v1::EnqueueStreamRequest* message) -> absl::StatusOr<bool> {
     const bool more = jobs.Next(message);
     SetQueueConditions(arguments, message);
     if (!batch.name.empty()) message->mutable_batch()->set_name(batch.name);
-    for (const v1::JobSpec& job : message->jobs()) {
-      const char* const option = NewerOptionOf(job);
-      if (option == nullptr || !checked.insert(option).second) continue;
-      RETURN_IF_ERROR(CheckNodeKnows(option, &context->client()));
-    }
     if (more) missing.Sent(jobs.numbers());
     return more;
   };
@@ -275,7 +260,7 @@ void EnqueueNoJobs(CliContext* context, const EnqueueArguments& arguments) {
   SetQueueConditions(arguments, &request);
   *request.mutable_batch() = arguments.batch.ToSpec();
   request.mutable_batch()->set_close(arguments.batch.close);
-  if (EnqueueIntoBatch(context, request).has_value() && context->json())
+  if (context->Call(&v1::Holdfast::Stub::Enqueue, request).has_value() && context->json())
     context->PrintJson(nlohmann::json::array());
 }
 
@@ -303,13 +288,6 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
           absl::InvalidArgumentError("--lines with --batch creates the queue first, so it does not "
                                      "work with --must-exist or --expected-revision"));
     }
-    const absl::Status known = CheckNodeKnows("conditions on a queue", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
-  if (arguments.batch.strict) {
-    const absl::Status known =
-        CheckNodeKnowsField("holdfast.v1.BatchSpec.strict", "--strict", &context->client());
-    if (!known.ok()) return context->Fail(known);
   }
   if (arguments.lines.empty()) {
     if (arguments.raw) {

@@ -5,8 +5,8 @@
 #include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/context.h"
+#include "cli/flags/filter_hint.h"
 #include "cli/flags/job_key.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/finish_command.h"
 #include "cli/jobs/other_states.h"
@@ -42,7 +42,7 @@ struct InspectArguments {
   std::vector<std::string> steps;
 };
 
-// Empty if the node is too old to push, or the job has left meanwhile.
+// Empty if the call fails, for example because the job has left meanwhile.
 push::v1::GetPushStatusResponse PushStatusesToShow(CliContext* context,
                                                    const InspectArguments& arguments, uint64_t id) {
   if (!arguments.with_finished || arguments.stale) return {};
@@ -204,7 +204,7 @@ bool HasDefaultState(const InspectArguments& arguments) {
 void RunJobsCount(CliContext* context, const InspectArguments& arguments) {
   const absl::StatusOr<v1::ListJobsRequest> jobs = JobSelectionOf(arguments);
   if (!jobs.ok()) return context->Misuse(jobs.status());
-  if (!CheckGroupFilter(context, arguments.queue, jobs->filter())) return;
+  HintAtGroupFilter(jobs->filter());
   v1::JobFilter filter = jobs->filter();
   const std::optional<uint64_t> count =
       CountMatchingJobs(context, arguments.queue, jobs->state(), &filter);
@@ -217,7 +217,7 @@ void RunJobsCount(CliContext* context, const InspectArguments& arguments) {
 void ListJobs(CliContext* context, const InspectArguments& arguments) {
   const absl::StatusOr<v1::ListJobsRequest> selection = JobSelectionOf(arguments);
   if (!selection.ok()) return context->Misuse(selection.status());
-  if (!CheckGroupFilter(context, arguments.queue, selection->filter())) return;
+  HintAtGroupFilter(selection->filter());
   v1::ListJobsRequest request = *selection;
   request.set_newest_first(arguments.newest_first);
   request.set_with_worker(context->json() && !arguments.stale);
@@ -229,11 +229,6 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
     request.set_page_size(std::min(left, 1000u));
     const auto response = context->Call(&v1::Holdfast::Stub::ListJobs, request);
     if (!response.has_value()) return;
-    // An older node ignores unknown fields, and its unfiltered ids might be piped into a delete.
-    if ((request.has_filter() || request.newest_first()) && response->bound().empty()) {
-      return context->Fail(absl::UnimplementedError(
-          "the node's version does not support --match or --newest-first"));
-    }
     for (const v1::Job& job : response->jobs()) {
       if (context->json()) {
         jobs.push_back(JobJson(job));

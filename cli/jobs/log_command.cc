@@ -18,7 +18,6 @@
 #include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/job_key.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/jobs/log_text.h"
 #include "cli/jobs/wait_command.h"
@@ -191,11 +190,8 @@ void RunJobsLog(CliContext* context, const JobsLogArguments& arguments) {
   JobLogPrinter printer(context, arguments);
   if (!IsJobRunning(*job)) return PrintLogOfLastFailure(context, *job, &printer);
   if (job->log().text().empty()) {
-    const absl::Status known = CheckNodeKnowsField("holdfast.v1.PeekRequest.with_log",
-                                                   "the logs of running jobs", &context->client());
-    if (!known.ok()) return context->Fail(known);
     SayAboutJobLog(JobsLogSubject(*job) +
-                   ", but has no log yet. From version 0.4.0 on, a worker sends the lines of "
+                   ", but has no log yet. A worker sends the lines of "
                    "job.log or of holdfast work --record-stderr, a few seconds after they are "
                    "written");
     if (!arguments.follow) return context->SetExit(kExitNothing);

@@ -6,7 +6,6 @@
 #include "cli/flags/context.h"
 #include "cli/flags/label_flags.h"
 #include "cli/flags/missing_hints.h"
-#include "cli/flags/node_checks.h"
 #include "cli/output/job_output.h"
 
 namespace holdfast {
@@ -29,11 +28,6 @@ void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   if (!arguments.worker.empty()) request.mutable_worker()->set_name(arguments.worker);
   if (arguments.wait.has_value()) *request.mutable_wait() = ToProto(*arguments.wait);
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
-  if (arguments.expected_revision != 0 || arguments.note_start) {
-    const absl::Status known = CheckNodeKnows(
-        arguments.note_start ? "--note-start" : "--expected-revision", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   request.set_expected_revision(arguments.expected_revision);
   request.set_note_start(arguments.note_start);
   const auto response = context->Call(&v1::Holdfast::Stub::Reserve, request);

@@ -7,7 +7,6 @@
 #include "base/status_macros.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/context.h"
-#include "cli/flags/node_checks.h"
 #include "cli/jobs/follow_ups.h"
 #include "cli/jobs/result_flags.h"
 #include "client/failure_reason.h"
@@ -149,8 +148,6 @@ void Release(CliContext* context, const SettleArguments& arguments) {
   if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
   if (arguments.hold.has_value()) *request.mutable_hold_queue() = ToProto(*arguments.hold);
   if (arguments.hold_group.has_value()) {
-    const absl::Status known = CheckNodeKnowsGroups(&context->client());
-    if (!known.ok()) return context->Fail(known);
     *request.mutable_hold_group() = ToProto(*arguments.hold_group);
   }
   // Without a mode and a slot, the server backs off a job that keeps coming back.

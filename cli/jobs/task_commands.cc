@@ -21,8 +21,8 @@
 #include "base/shell_command.h"
 #include "base/status_macros.h"
 #include "cli/flags/confirmation.h"
+#include "cli/flags/filter_hint.h"
 #include "cli/flags/missing_hints.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/queue_forms.h"
 #include "cli/jobs/other_states.h"
 #include "cli/output/missing_shards.h"
@@ -245,12 +245,7 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
 void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
   absl::StatusOr<manage::v1::TaskSpec> spec = TaskSpecOf(arguments);
   if (!spec.ok()) return context->Misuse(spec.status());
-  if (!CheckGroupFilter(context, spec->queue(), spec->filter())) return;
-  if (arguments.as_new || arguments.exclusive || arguments.strict) {
-    const absl::Status known =
-        CheckNodeKnows("--as-new, --exclusive and --strict", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
+  HintAtGroupFilter(spec->filter());
   if (!ConfirmTask(context, arguments, &*spec)) return;
   manage::v1::StartTaskRequest request;
   *request.mutable_spec() = *std::move(spec);

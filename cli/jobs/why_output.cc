@@ -29,17 +29,6 @@ std::string RoughSpanText(const google::protobuf::Timestamp& begin,
   return absl::StrCat(seconds / kDay, " days");
 }
 
-// Nodes before 0.4.0 leave control characters in single quotes, where an escape would not work.
-std::string PrintableCommand(const std::string& command) {
-  std::string text;
-  for (size_t begin = 0, end = 0; begin < command.size(); begin = end) {
-    for (++end; end < command.size() && (command[end] & 0xc0) == 0x80;) ++end;
-    const std::string character = command.substr(begin, end - begin);
-    text += Printable(character) == character ? character : "'" + ShellWord(character) + "'";
-  }
-  return text;
-}
-
 // True if the end of the wait brings only an attempt, which may well fail like the last.
 bool EndsInRetry(const manage::v1::WaitCause& cause, const manage::v1::WhyResponse& answer) {
   if (cause.kind() == "backoff" || cause.kind() == "group_retry") return true;
@@ -51,9 +40,7 @@ bool EndsInRetry(const manage::v1::WaitCause& cause, const manage::v1::WhyRespon
 // The lines below a cause, or "".
 std::string OutlookLines(const manage::v1::WaitCause& cause,
                          const manage::v1::WhyResponse& answer) {
-  // Nodes before 0.4.0 set neither `advised` nor `cost`.
-  std::string command =
-      cause.advised() || cause.needs_action() ? PrintableCommand(cause.command()) : "";
+  std::string command = cause.advised() || cause.needs_action() ? Printable(cause.command()) : "";
   if (!command.empty() && !cause.cost().empty()) command += "\n  " + Printable(cause.cost());
   // Closing a batch too early would report a success without the jobs that are still to come.
   const char* const lead = cause.kind() == "batch_open" ? "If it has all its jobs: " : "To go on: ";

@@ -40,7 +40,7 @@ const char* WorkflowStateWord(const v1::Job& job) {
 }
 
 std::string WorkflowWaitText(const v1::Job& job) {
-  if (job.set_aside()) return "for a worker of version 0.4.0 or later";
+  if (job.set_aside()) return "for a worker with a newer library";
   if (!job.has_suspend_time()) return "until " + TimeText(job.ready_time());
   std::vector<std::string> parts;
   if (const uint32_t children = job.open_children(); children > 0) {

@@ -132,7 +132,7 @@ void AddWorkflowPartsJson(const v1::Job& job, json* out) {
 void AppendWorkflowParts(std::string* out, const v1::Job& job) {
   AppendLine(out, "suspended since", TimeText(job.suspend_time()));
   AppendLine(out, "next timer", TimeText(job.wake_time()));
-  if (job.set_aside()) AppendLine(out, "set aside", "for a worker of version 0.4.0 or later");
+  if (job.set_aside()) AppendLine(out, "set aside", "for a worker with a newer library");
   AppendLine(out, "unread messages", Number(job.unread_messages()));
   AppendLine(out, "open children", Number(job.open_children()));
   if (job.step_count() > 0) {

@@ -8,10 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "cli/flags/context.h"
@@ -23,14 +20,8 @@ namespace holdfast {
 template <class Response, class Request>
 std::optional<Response> CallPlacement(CliContext* context, const char* method,
                                       const Request& request) {
-  absl::StatusOr<Response> response = context->client().Call<Response>(
-      absl::StrCat("/holdfast.placement.v1.Placement/", method), request);
-  if (response.ok()) return *std::move(response);
-  context->Fail(absl::IsUnimplemented(response.status())
-                    ? absl::UnimplementedError("the node's version has no placement: upgrade all "
-                                               "nodes, then run holdfast cluster upgrade")
-                    : response.status());
-  return std::nullopt;
+  return context->Call<Response>(absl::StrCat("/holdfast.placement.v1.Placement/", method),
+                                 request);
 }
 
 struct PlacementWait {

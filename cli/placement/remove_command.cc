@@ -32,21 +32,17 @@ struct RemoveArguments {
   bool yes = false;
 };
 
-// UNIMPLEMENTED: the node's version or the cluster's feature level is too old.
+// UNIMPLEMENTED: the cluster has old data without placement. Its raise may wait for this removal.
 absl::StatusOr<plv1::PlacementOutcome> FetchRemovalPlan(Client* client, uint64_t node) {
   plv1::PlanRemovalRequest request;
   request.set_node_id(node);
   auto plan =
       client->Call<plv1::PlacementOutcome>("/holdfast.placement.v1.Placement/PlanRemoval", request);
-  bool is_too_old = absl::IsUnimplemented(plan.status());
-  if (absl::IsFailedPrecondition(plan.status())) {
-    const auto view = client->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
-    is_too_old = view.ok() && view->feature_level() < kLevelOfPlacement.value();
-  }
-  if (!is_too_old) return plan;
+  if (!absl::IsFailedPrecondition(plan.status())) return plan;
+  const auto view = client->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+  if (!view.ok() || view->feature_level() >= kLevelOfPlacement.value()) return plan;
   return absl::UnimplementedError(
-      "the cluster is too old to check a removal: upgrade all nodes, then run holdfast cluster "
-      "upgrade");
+      "the cluster cannot check a removal until it has raised its feature level");
 }
 
 void RunRemovalDryRun(CliContext* context, uint64_t node) {

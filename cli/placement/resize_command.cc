@@ -58,7 +58,6 @@ class Resizer {
   }
 
  private:
-  // Reads the members, not the placement, which a cluster of an older level lacks.
   bool Plan() {
     const auto view = context_->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
     if (!view.has_value()) return false;

@@ -60,7 +60,7 @@ void RunSpreadQueue(CliContext* context, const SpreadArguments& arguments) {
   const auto names =
       SpreadNames(arguments.queue, {.parts = arguments.parts, .shards = node->shards()});
   if (!names.ok()) return context->Misuse(names.status());
-  // The names do not depend on it. It fails without the permission to monitor, or below level 6.
+  // The names do not depend on it. It fails without the permission to monitor.
   const auto view = context->client().Call<placement::v1::PlacementView>(
       "/holdfast.placement.v1.Placement/GetPlacement", placement::v1::GetPlacementRequest());
   const bool has_places = view.ok() && static_cast<uint32_t>(view->shards_size()) == node->shards();

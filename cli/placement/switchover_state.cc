@@ -45,7 +45,6 @@ bool IsDownWithoutVotes(const plv1::PlacementView& placement, uint64_t id) {
 }  // namespace
 
 absl::Status SwitchoverState::CheckPossible() const {
-  RETURN_IF_ERROR(CheckLevelHasStandbys(view_));
   if (view_.replicas() != 0 || IsPlaced(view_)) {
     return absl::FailedPreconditionError(
         "a switch-over needs a cluster in which every node keeps every shard. Run holdfast cluster "
@@ -74,7 +73,6 @@ std::string SwitchoverState::Obstacle() const {
   for (const v1::Member& member : view_.members()) {
     // A node that was demoted a moment ago is not protected yet, but may still vote.
     if (!IsTarget(member) || VotesEverywhere(member)) continue;
-    // An older node calls a standby with a full disk protected.
     if (std::string unfit = UnfitTargetText(member); member.has_standby() && !unfit.empty()) {
       reasons.push_back(std::move(unfit));
     } else if (member.has_standby() && !member.standby().is_protected()) {

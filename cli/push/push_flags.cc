@@ -363,7 +363,7 @@ bool PushFlags::Prepare(CliContext* context, const std::string& queue) {
     const auto read =
         context->client().Call<push::v1::GetPushResponse>(PushMethodPath("GetPush"), get);
     if (!read.ok() && !absl::IsNotFound(read.status())) {
-      context->Fail(NamingANodeWithoutPush(read.status()));
+      context->Fail(read.status());
       return false;
     }
     const push::v1::GetPushResponse current = read.value_or(push::v1::GetPushResponse());

@@ -1,5 +1,4 @@
-// The calls that change push settings, for every command that makes them. If the node is too old
-// for a part of a request, they change nothing and fail with UNIMPLEMENTED.
+// The calls that change push settings, for every command that makes them.
 //
 // Thread-safety: functions without state.
 
@@ -23,19 +22,6 @@ inline std::string PushMethodPath(const char* method) {
   return std::string("/holdfast.push.v1.Push/") + method;
 }
 
-absl::Status NodeTooOldForPush(const std::string& feature);
-// Replaces the UNIMPLEMENTED of a node without the service Push by a message that says what to do.
-absl::Status NamingANodeWithoutPush(const absl::Status& status);
-// Fails if the node has only the settings of version 0.2. Needs no permission.
-absl::Status CheckNodeKnowsNewerPush(const std::string& feature, Client* client);
-bool HasPushFilters(const push::v1::PushSettings& settings);
-// Fails if a subscriber has a filter, and the node would ignore it. Needs no permission.
-absl::Status CheckNodeKnowsFilters(const push::v1::PushSettings& settings, Client* client);
-// The paths of the mask that version 0.2 rejects, with commas between them.
-std::string NewerPushPathsOf(const push::v1::UpdatePushRequest& request);
-
-// REQUIRES: the mask names each setting that version 0.2 lacks. That version rejects such a path,
-// but it would ignore the field.
 absl::StatusOr<push::v1::UpdatePushResponse> SendPushUpdate(
     const push::v1::UpdatePushRequest& request, Client* client);
 // Asks the node whether it would accept the request, and changes nothing.

@@ -112,11 +112,6 @@ absl::StatusOr<push::v1::Subscriber> SubscriberOfFlags(const SubscribeArguments&
   return subscriber;
 }
 
-void FailSubscriberCall(CliContext* context, const absl::Status& status) {
-  context->Fail(absl::IsUnimplemented(status) ? NodeTooOldForPush("changing one subscriber")
-                                              : status);
-}
-
 void RunPushSubscribe(CliContext* context, const SubscribeArguments& arguments) {
   const absl::StatusOr<push::v1::Subscriber> wanted = SubscriberOfFlags(arguments);
   if (!wanted.ok()) return context->Misuse(wanted.status());
@@ -125,7 +120,7 @@ void RunPushSubscribe(CliContext* context, const SubscribeArguments& arguments) 
   *request.mutable_subscriber() = *wanted;
   const auto response = context->client().Call<push::v1::PutSubscriberResponse>(
       PushMethodPath("PutSubscriber"), request);
-  if (!response.ok()) return FailSubscriberCall(context, response.status());
+  if (!response.ok()) return context->Fail(response.status());
   // The output leaves out the URL and the headers, which may be secret.
   const push::v1::Subscriber& stored = response->subscriber();
   const std::string queue = ShellWord(arguments.queue);
@@ -201,7 +196,7 @@ std::string RemovedBacklogNote(const std::string& name, Client* client, const st
 void RunPushUnsubscribe(CliContext* context, const SubscribeArguments& arguments) {
   const absl::StatusOr<std::string> name =
       FindSubscriberName(arguments.subscriber, &context->client(), arguments.queue);
-  if (!name.ok()) return FailSubscriberCall(context, name.status());
+  if (!name.ok()) return context->Fail(name.status());
   bool deleted = false;
   if (!name->empty()) {
     const std::string note = RemovedBacklogNote(*name, &context->client(), arguments.queue);
@@ -210,7 +205,7 @@ void RunPushUnsubscribe(CliContext* context, const SubscribeArguments& arguments
     request.set_name(*name);
     const auto response = context->client().Call<push::v1::DeleteSubscriberResponse>(
         PushMethodPath("DeleteSubscriber"), request);
-    if (!response.ok()) return FailSubscriberCall(context, response.status());
+    if (!response.ok()) return context->Fail(response.status());
     deleted = response->deleted();
     if (deleted) std::fputs(note.c_str(), stderr);
   }

@@ -13,7 +13,6 @@
 #include "absl/status/status.h"
 #include "absl/time/clock.h"
 #include "base/utf8.h"
-#include "cli/flags/node_checks.h"
 #include "cli/queues/group_output.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 
@@ -56,15 +55,6 @@ std::optional<std::vector<v1::JobGroup>> FetchJobGroups(CliContext* context,
                                                         const GroupListArguments& arguments,
                                                         bool* is_incomplete) {
   const bool is_sorted = arguments.sort != "name";
-  if (is_sorted || arguments.all_queues) {
-    const absl::Status known =
-        CheckNodeKnowsField("holdfast.v1.ListGroupsRequest.order",
-                            is_sorted ? "--sort" : "--all-queues", &context->client());
-    if (!known.ok()) {
-      context->Fail(known);
-      return std::nullopt;
-    }
-  }
   v1::ListGroupsRequest request;
   if (is_sorted) {
     request.set_order(arguments.sort == "age" ? v1::GROUP_ORDER_AGE : v1::GROUP_ORDER_BACKLOG);
@@ -81,10 +71,7 @@ std::optional<std::vector<v1::JobGroup>> FetchJobGroups(CliContext* context,
     request.set_page_size(std::min(wanted - static_cast<uint32_t>(groups.size()), 1000U));
     const auto page = context->Call(&v1::Holdfast::Stub::ListGroups, request);
     if (!page.has_value()) return std::nullopt;
-    for (const v1::JobGroup& group : page->groups()) {
-      // An older node ignores only_overridden.
-      if (group.has_overrides() || !arguments.overridden) groups.push_back(group);
-    }
+    groups.insert(groups.end(), page->groups().begin(), page->groups().end());
     *is_incomplete = page->incomplete();
     request.set_page_token(page->next_page_token());
   } while (groups.size() <= arguments.limit && !request.page_token().empty());

@@ -20,7 +20,6 @@
 #include "base/status_macros.h"
 #include "base/warnings/warning_table.h"
 #include "cli/flags/limit_words.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/queues/group_output.h"
 #include "cli/queues/pause_everywhere.h"
@@ -52,10 +51,6 @@ absl::StatusOr<std::optional<uint64_t>> ParseCountOverride(const std::string& te
   const absl::StatusOr<uint64_t> number = ParseNumber(is_unlimited ? "0" : text);
   if (!number.ok()) return WrongOverrideValue(number.status());
   return std::optional(*number);
-}
-
-absl::Status CheckNodeKnowsGroupCaps(Client* client) {
-  return CheckNodeKnowsField("holdfast.v1.GroupOverrides.max_jobs", "a group's --max-jobs", client);
 }
 
 // nullopt after a complaint.
@@ -141,21 +136,13 @@ void RunGroupSet(CliContext* context, OverrideArguments arguments) {
     return context->Misuse(absl::InvalidArgumentError(
         "queue group set needs --max-reserved, --max-rate, --burst or --max-jobs"));
   }
-  const auto& paths = arguments.request.update_mask().paths();
-  if (std::find(paths.begin(), paths.end(), "max_jobs") != paths.end()) {
-    const absl::Status known = CheckNodeKnowsGroupCaps(&context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   if (CheckZeroLimits(context, arguments)) SendGroupUpdate(context, arguments.request);
 }
 
 void RunGroupReset(CliContext* context, OverrideArguments arguments) {
   arguments.request.mutable_update_mask()->add_paths("max_reserved");
   arguments.request.mutable_update_mask()->add_paths("max_rate");
-  // An older node has no such limit, and would reject its path.
-  const absl::Status known = CheckNodeKnowsGroupCaps(&context->client());
-  if (!known.ok() && !absl::IsUnimplemented(known)) return context->Fail(known);
-  if (known.ok()) arguments.request.mutable_update_mask()->add_paths("max_jobs");
+  arguments.request.mutable_update_mask()->add_paths("max_jobs");
   SendGroupUpdate(context, arguments.request);
 }
 

@@ -17,7 +17,6 @@
 #include "cli/flags/context.h"
 #include "cli/flags/label_flags.h"
 #include "cli/flags/limit_words.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/values.h"
 #include "cli/output/job_output.h"
 #include "cli/push/push_flags.h"
@@ -26,7 +25,6 @@
 #include "cli/queues/group_command.h"
 #include "cli/queues/override_commands.h"
 #include "cli/queues/queue_list_command.h"
-#include "cli/queues/queue_shards.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "queue/model/option_table.h"
 
@@ -141,10 +139,6 @@ void Purge(CliContext* context, const QueueArguments& arguments) {
     if (!state.ok()) return context->Misuse(state.status());
     request.add_states(*state);
   }
-  if (arguments.forget_dedup_keys) {
-    const absl::Status known = CheckNodeKnows("--forget-dedup-keys", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   request.set_forget_dedup_keys(arguments.forget_dedup_keys);
   if (!arguments.yes && !ConfirmPurge(context, request)) return;
   const auto response = context->Call(&v1::Holdfast::Stub::PurgeQueue, request);
@@ -173,11 +167,6 @@ void Resume(CliContext* context, const QueueArguments& arguments) {
   v1::ResumeQueueRequest request;
   request.set_queue(arguments.queue);
   request.set_only_holds(arguments.only_holds);
-  if (arguments.only_holds) {
-    const absl::Status known = CheckNodeKnowsField("holdfast.v1.ResumeQueueRequest.only_holds",
-                                                   "--only-holds", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   const auto response = context->Call(&v1::Holdfast::Stub::ResumeQueue, request);
   if (!response.has_value()) return;
   if (arguments.only_holds) return PrintDone(context, arguments.queue, "has no holds");
@@ -209,9 +198,8 @@ std::optional<push::v1::GetPushResponse> PushSettingsToShow(CliContext* context,
   return *response;
 }
 
-void PrintQueue(CliContext* context, const v1::Queue& sent,
+void PrintQueue(CliContext* context, const v1::Queue& queue,
                 const std::optional<push::v1::GetPushResponse>& push) {
-  const v1::Queue queue = QueueShards(&context->client()).WithShard(sent);
   if (context->json()) {
     nlohmann::json json = QueueJson(queue);
     if (push.has_value()) json["push"] = PushSettingsJson(push->settings());
@@ -284,9 +272,9 @@ void Apply(const RetryChanges& changes, v1::RetryPolicy* retry) {
 
 // False after a complaint. `current`: nullptr if the policy is unknown.
 bool CheckZeroAttempts(CliContext* context, const RetryChanges& changes,
-                       const v1::RetryPolicy* current, const std::string& queue) {
+                       const v1::RetryPolicy& current, const std::string& queue) {
   if (changes.max_attempts != 0U || changes.says_unlimited) return true;
-  if (current != nullptr && current->max_attempts() == 0) return true;
+  if (current.max_attempts() == 0) return true;
   return context->Warn(kWarnZeroIsUnlimited, queue, "--max-attempts 0 retries a job forever.");
 }
 
@@ -302,21 +290,17 @@ bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
     return false;
   }
   v1::RetryPolicy* retry = request->mutable_queue()->mutable_retry_policy();
-  bool is_known = queue.ok();
-  if (is_known) {
+  if (queue.ok()) {
     *retry = queue->retry_policy();
   } else {
-    // Servers of earlier versions have no defaults.
-    const auto defaults = context->client().Call(&v1::Holdfast::Stub::GetQueueDefaults,
-                                                 v1::GetQueueDefaultsRequest());
-    is_known = defaults.ok();
-    if (is_known) *retry = defaults->retry_policy();
+    const auto defaults =
+        context->Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
+    if (!defaults.has_value()) return false;
+    *retry = defaults->retry_policy();
   }
-  if (!CheckZeroAttempts(context, changes.retry, is_known ? retry : nullptr, changes.queue)) {
-    return false;
-  }
+  if (!CheckZeroAttempts(context, changes.retry, *retry, changes.queue)) return false;
   // A response may leave out a backoff of 0, but in a request only an explicit 0 means at once.
-  if (is_known) retry->mutable_backoff_min();
+  retry->mutable_backoff_min();
   Apply(changes.retry, retry);
   request->mutable_update_mask()->add_paths("retry_policy");
   return true;
@@ -396,7 +380,7 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
       context->Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
   if (!defaults.has_value()) return;
   if (!changes.any()) return PrintDefaults(context, *defaults);
-  if (!CheckZeroAttempts(context, changes, &defaults->retry_policy(), "")) return;
+  if (!CheckZeroAttempts(context, changes, defaults->retry_policy(), "")) return;
   v1::UpdateQueueDefaultsRequest request;
   *request.mutable_retry_policy() = defaults->retry_policy();
   request.mutable_retry_policy()->mutable_backoff_min();  // keeps a backoff of 0
@@ -461,10 +445,6 @@ void SetQueue(CliContext* context, const QueueChanges& changes, PushFlags* push)
   if (request.update_mask().paths_size() == 0 && !changes.labels.any() && !push->any()) {
     return context->Misuse(absl::InvalidArgumentError(
         "queue set needs at least one option; see holdfast queue set --help"));
-  }
-  if (changes.expected_revision != 0) {
-    const absl::Status known = CheckNodeKnows("--expected-revision", &context->client());
-    if (!known.ok()) return context->Fail(known);
   }
   const std::optional<v1::Queue> response =
       StoreQueueChanges(context, request, changes.labels, push);

@@ -15,7 +15,6 @@
 #include "cli/flags/missing_hints.h"
 #include "cli/output/job_output.h"
 #include "cli/output/missing_shards.h"
-#include "cli/queues/queue_shards.h"
 
 namespace holdfast {
 namespace {
@@ -77,7 +76,6 @@ bool PrintQueueList(CliContext* context, const QueueListArguments& arguments) {
   request.set_stale(arguments.stale);
   request.set_allow_partial(true);
   MissingShards missing(context);
-  QueueShards shards(&context->client());
   nlohmann::json queues = nlohmann::json::array();
   bool is_partial = false;
   uint32_t left = arguments.limit;
@@ -87,18 +85,11 @@ bool PrintQueueList(CliContext* context, const QueueListArguments& arguments) {
     if (!page.has_value()) return false;
     missing.AddFrom(*page);
     is_partial |= !page->missing_shards().empty();
-    // An older node ignores unknown fields, and would list every queue.
-    if (arguments.is_ranked() && page->queues_size() > 0 && page->matching_queues() == 0) {
-      context->Fail(
-          absl::UnimplementedError("the node's version does not support --order or --search"));
-      return false;
-    }
     if (request.page_token().empty() && !context->json()) {
       std::printf("%-32s %12s %12s %12s %12s %6s\n", "QUEUE", "READY", "DELAYED", "RESERVED",
                   "BURIED", "SHARD");
     }
-    for (const v1::Queue& sent : page->queues()) {
-      const v1::Queue queue = shards.WithShard(sent);
+    for (const v1::Queue& queue : page->queues()) {
       if (!context->json()) {
         PrintQueueRow(queue, *page);
         continue;

@@ -18,7 +18,6 @@
 #include "cli/flags/context.h"
 #include "cli/flags/job_flags.h"
 #include "cli/flags/missing_hints.h"
-#include "cli/flags/node_checks.h"
 #include "cli/flags/queue_forms.h"
 #include "cli/flags/values.h"
 #include "cli/output/missing_shards.h"
@@ -162,10 +161,6 @@ void RunScheduleSet(CliContext* context, const ScheduleArguments& arguments) {
   absl::Status status = ReadTimingFlags(arguments, request.mutable_timing());
   if (status.ok()) status = ReadScheduledJobFlags(arguments, request.mutable_job());
   if (!status.ok()) return context->Misuse(status);
-  if (arguments.start.has_value()) status = CheckNodeKnows("--start", &context->client());
-  const char* const option = NewerOptionOf(request.job());
-  if (status.ok() && option != nullptr) status = CheckNodeKnows(option, &context->client());
-  if (!status.ok()) return context->Fail(status);
   request.set_queue(arguments.queue);
   request.set_name(arguments.name);
   sv1::MissedTicks missed = sv1::MISSED_TICKS_UNSPECIFIED;
@@ -180,10 +175,6 @@ void RunSchedulePreview(CliContext* context, const ScheduleArguments& arguments)
   sv1::PreviewScheduleRequest request;
   const absl::Status status = ReadTimingFlags(arguments, request.mutable_timing());
   if (!status.ok()) return context->Misuse(status);
-  if (arguments.start.has_value()) {
-    const absl::Status known = CheckNodeKnows("--start", &context->client());
-    if (!known.ok()) return context->Fail(known);
-  }
   request.set_count(arguments.count);
   if (!arguments.after.empty()) {
     absl::Time after;

@@ -14,7 +14,6 @@
 #include "base/printable.h"
 #include "cli/cluster/cluster_health.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
-#include "queue/model/feature_level.h"
 #include "server/auth/calendar.h"
 #include "server/cluster/status/finding_list.h"
 
@@ -34,9 +33,6 @@ struct ClusterVerdict {
 };
 
 std::string WhyMemberIsOpen(const v1::NodeStatus& status) {
-  if (status.feature_level_max() < kLevelOfSafeguards.value()) {
-    return " is too old to report its settings. Upgrade it";
-  }
   if (!status.requires_tls()) {
     return " accepts clients without TLS. Set tls-dir, remove any tls-mode, and restart it";
   }

@@ -14,7 +14,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/grpc_deadline.h"
 #include "client/status.h"
-#include "client/unknown_method.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 #include "server/services/support/shareable.h"
@@ -25,7 +24,6 @@ namespace {
 constexpr size_t kNodesPerBundleCall = 4;
 
 std::string WhyBundleCallFailed(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) return "the node at the endpoint is too old for this call";
   return ShareableText(std::string(status.message()));
 }
 
@@ -56,13 +54,9 @@ absl::Status BundleCollector::Call(const Node& endpoint, const std::string& path
   for (int attempt = 0; attempt < 2; ++attempt) {
     const MonotonicTime now = MonotonicTime::Now();
     if (now >= deadline_) return absl::DeadlineExceededError("--time-limit was reached");
-    const MonotonicTime deadline = std::min(deadline_, now + options_.call_timeout);
-    const auto send = [&] {
-      grpc::ClientContext context;
-      context.set_deadline(GrpcDeadline(deadline));
-      return FromGrpcAt(endpoint.endpoint(), endpoint.Call(path, &context, request, response));
-    };
-    status = ConfirmUnknownMethod(endpoint, send(), deadline, send);
+    grpc::ClientContext context;
+    context.set_deadline(GrpcDeadline(std::min(deadline_, now + options_.call_timeout)));
+    status = FromGrpcAt(endpoint.endpoint(), endpoint.Call(path, &context, request, response));
     // With a reason, a node has responded, and would do the same again.
     if (!absl::IsUnavailable(status) || !DetailsOf(status).reason.empty()) break;
   }
@@ -96,7 +90,6 @@ void BundleCollector::AddFile(const std::string& path, std::string_view content)
   if (paths_.insert(path).second) options_.add_file(path, content);
 }
 
-// Every version has these calls, except that the oldest lack placement.
 void BundleCollector::CollectClusterFiles() {
   if (CallAny("status.json", "/holdfast.v1.Cluster/GetCluster", v1::GetClusterRequest(),
               &cluster_)) {

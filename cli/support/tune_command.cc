@@ -68,10 +68,7 @@ void RunTuneCommand(CliContext* context, const TuneRequest& change) {
           ? context->client().Call<TuneResponse>(service + "UpdateRuntimeSettings", change)
           : context->client().Call<TuneResponse>(service + "GetRuntimeSettings", read);
   if (response.ok()) return PrintTunedNodes(context, *response);
-  context->Fail(absl::IsUnimplemented(response.status())
-                    ? absl::UnimplementedError("the node's version is too old for this command: "
-                                               "change its settings, and restart it")
-                    : response.status());
+  context->Fail(response.status());
 }
 
 // Takes the values that the flag of `holdfast serve` takes.
