@@ -18,6 +18,7 @@
 #include "tests/sim/engine_node.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/members.h"
+#include "tests/sim/old_level_judge.h"
 
 namespace holdfast::sim {
 namespace {
@@ -170,10 +171,12 @@ struct EngineReplica::Run {
   Run(EngineReplica* owner, LeaderWorkHost* works, const EnqueueGate* gate)
       : ticker(works, owner->shard().queries(), gate, WallShift(),
                [owner](const ScheduleKey&, const absl::Status& why) { owner->OnFatal(why); }),
-        finisher(works, gate) {}
+        finisher(works, gate),
+        old_level(works, owner->checker_, owner->Name()) {}
 
   Ticker ticker;
   BatchFinisher finisher;
+  OldLevelJudge old_level;
   std::optional<OutboxDispatcher> dispatcher;  // needs the router, which is made later
   std::optional<ChildCanceller> canceller;     // likewise
   std::shared_ptr<void> further_work;
@@ -263,7 +266,8 @@ void EngineReplica::Start() {
   node_->OnLoop([this] {
     const absl::Status status = parts_->Start();
     if (!status.ok()) return OnFatal(status);
-    if (around_.setup->newest_level) shard().RaiseTo(kNewestLevel);
+    RaiseWhenDue();
+    shard().works()->Add(&run_->old_level);
     run_->ticker.Start();
     if (around_.start_work) run_->further_work = around_.start_work(node_, shard_);
     const Setup& setup = *around_.setup;
@@ -273,6 +277,18 @@ void EngineReplica::Start() {
     run_->dispatcher.emplace(shard().works(), &node_->engine()).Start();
     run_->canceller.emplace(shard().works(), &node_->engine()).Start();
   });
+}
+
+void EngineReplica::RaiseWhenDue() {
+  const Setup& setup = *around_.setup;
+  // The table of members reaches the nodes one after the other.
+  const SimTime due = setup.raised_at + setup.raised_at * static_cast<int>(node_->slot_) / 8;
+  if (const SimTime wait = due - around_.timeline->now(); wait > SimTime(0)) {
+    return node_->Later(wait, [this] { node_->OnLoop([this] { RaiseWhenDue(); }); });
+  }
+  if (around_.trace->on() && due > SimTime(0)) around_.trace->Line(Name() + " learns of the raise");
+  run_->old_level.OnRaise();
+  shard().RaiseTo(setup.newest_level ? kNewestLevel : kOldestServedLevel);
 }
 
 void EngineReplica::LoseWrites() {
@@ -598,6 +614,7 @@ void EngineReplica::OnDelivered(absl::Span<const raft::Entry> entries) {
     const auto wrong = log_time_->Committed({entry.term, entry.index});
     if (wrong.has_value()) checker_->Fail("log time", Name() + ": " + *wrong);
     delivered_ = entry.index;
+    run_->old_level.OnCommitted(entry);
     if (around_.on_committed) around_.on_committed(shard_, entry);
     if (entry.type != raft::EntryType::kConfiguration) continue;
     const auto configuration = raft::DecodeConfiguration(*entry.data);

@@ -97,6 +97,7 @@ class EngineReplica final : public GroupIo, private Forwarder {
   void EndForwarding(const std::shared_ptr<Forwarding>& forwarding, Result result,
                      std::shared_ptr<const std::string> reply);
 
+  void RaiseWhenDue();
   void WriteNext();
   void Put(const LogWrite& write);
   void SendChunk(const std::shared_ptr<Sending>& sending, std::string cursor);

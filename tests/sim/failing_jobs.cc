@@ -62,12 +62,7 @@ void FailingJobs::FailOnce(const Watched& watched, Engine* engine) {
     fail.mode = ReleaseMode::kFail;
     fail.failure.message = message;
     now->Execute(
-        {.request = {}, .body = fail},
-        [this](const ExecuteResult& released) {
-          if (!absl::IsUnimplemented(released.status)) return;
-          checker_->Fail("jobs can fail at any level", std::string(released.status.message()));
-        },
-        kNoClient);
+        {.request = {}, .body = fail}, [](const ExecuteResult&) {}, kNoClient);
   };
   engine->Execute({.request = {}, .body = ReserveJobCommand{watched.job, Holder(), LogDuration()}},
                   release, kNoClient);
@@ -85,7 +80,7 @@ void FailingJobs::Judge(const JobView& view) {
   for (const FailureRecord& record : view.failures) {
     numbers.push_back(record.number);
     bytes += record.message.size();
-    // An expiry has no text, and neither has a failure that was sent before the level rose.
+    // An expiry has no text.
     texts_match &=
         record.message.empty() || record.message == MessageOf(view.job.id, record.attempt);
   }

@@ -1,7 +1,7 @@
 // Workers that vanish with their jobs, and jobs that fail together: what becomes of such jobs.
 //
 // Each try has a queue of its own, and follows its jobs as far as the answers are certain. It says
-// nothing where a node did not answer, or where the cluster's feature level is too low.
+// nothing where a node did not answer.
 //
 // Thread-safety: thread-compatible. Ownership: what is given outlives it.
 

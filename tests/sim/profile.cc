@@ -456,6 +456,8 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   if (profile.workload == Workload::kPush) DrawPush(random, &setup);
   if (HasWorkflows(profile.workload) || profile.workload == Workload::kInboxes)
     DrawWorkflows(random, profile.workload, &setup);
+  // As with old data, the raise comes late: in the first third of the faults.
+  if (seed % 4 == 0) setup.raised_at = setup.faults_end * static_cast<int>(seed / 4 % 8 + 1) / 24;
   if (!setup.gentle) DrawLostMinority(random, &setup);
   std::vector<ActionKind> kinds = DrawKinds(random, profile, setup);
   const auto has_any = [&kinds](std::initializer_list<ActionKind> any) {

@@ -108,7 +108,8 @@ struct Setup {
   uint32_t window_jobs_max = 0;     // in memory, of each ordered set; 0: the default
   uint64_t keep_bytes = 1 << 20;    // of the log, beyond what is flushed
   uint64_t hot_jobs_max = 1 << 20;  // in memory
-  bool newest_level = true;         // false: the shard stays at the first feature level
+  bool newest_level = true;         // false: the shards rise only to kOldestServedLevel
+  SimTime raised_at{0};             // until then, they have the first feature level
   bool job_features = false;        // feature_workloads.h runs too
   uint32_t history_per_100 = 0;     // of the operations on jobs, so many go to history_trial.h
   bool pushes = false;              // push_run.h has all operations on jobs
