@@ -4,9 +4,8 @@ import { call, messageOf } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { apiState, jobFilter, matches } from '../lib/filter.js';
 import { capitalize, number, parseCount, plural } from '../lib/format.js';
-import { hasLevel, LEVEL_OF_OUTBOX } from '../lib/level.js';
 import { ask } from '../parts/dialog.js';
-import { banner, facts, groupName, note } from '../parts/elements.js';
+import { facts, groupName, note } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
 import { warningBanners } from '../parts/notices.js';
 import { followTask } from '../parts/task_progress.js';
@@ -48,24 +47,6 @@ function actionOf(verb) {
 /** @param {Verb} verb */
 function apiAction(verb) {
   return /** @type {Api.TaskAction} */ (`TASK_ACTION_${actionOf(verb).toUpperCase()}`);
-}
-
-/**
- * Adds what a move promises at the cluster's level. If that is unknown, the task's warning tells.
- * @param {Element} effect
- */
-async function explainMove(effect) {
-  const exact = await hasLevel(LEVEL_OF_OUTBOX);
-  if (exact) effect.append(' Every job arrives exactly once. If its target is full, it waits.');
-  if (exact !== false) return;
-  effect.after(
-    banner(
-      'warning',
-      `Below feature level ${LEVEL_OF_OUTBOX}, a move copies each job and then deletes it, so a job can run twice. Pause the queue first, or run `,
-      h('code', {}, 'holdfast cluster upgrade'),
-      '. After that, no node can go back to an older version.',
-    ),
-  );
 }
 
 /**
@@ -163,7 +144,14 @@ export function bulk(verb, selection, onStart) {
     filter.suspended || ids
       ? ' The children of suspended jobs are cancelled.'
       : ' Suspended and pending jobs are skipped.';
-  const effect = h('p', {}, EFFECTS[verb], verb === 'delete' && state === 'delayed' && waiting);
+  const effect = h(
+    'p',
+    {},
+    EFFECTS[verb],
+    verb === 'delete' && state === 'delayed' && waiting,
+    actionOf(verb) === 'move' &&
+      ' Every job arrives exactly once. If its target is full, it waits.',
+  );
   const dialog = ask({
     title: `${verbLabel(verb)} ${which} jobs`,
     content: [
@@ -205,5 +193,4 @@ export function bulk(verb, selection, onStart) {
   });
   const confirm = /** @type {HTMLButtonElement} */ (dialog.querySelector('footer > :last-child'));
   void showCount(verb, selection, confirm, status);
-  if (actionOf(verb) === 'move') void explainMove(effect);
 }

@@ -5,12 +5,10 @@ import { isJson } from '../lib/body.js';
 import { box, h } from '../lib/dom.js';
 import { editableAttributes, editableBody, toChange } from '../lib/edit.js';
 import { errorText, plural, shorten } from '../lib/format.js';
-import { LEVEL_OF_EDITS } from '../lib/level.js';
 import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
 import { banner, note } from '../parts/elements.js';
 import { field, textArea, valuesOf } from '../parts/forms.js';
-import { levelBanner } from '../parts/level_banner.js';
 import { notify } from '../parts/notices.js';
 
 const BODY_BYTES_MAX = 1 << 20;
@@ -60,7 +58,6 @@ async function editJob(job_id, onReplaced) {
   const form = ask({
     title: `Edit and retry job ${job_id}`,
     content: [
-      await levelBanner('Editing a job needs', LEVEL_OF_EDITS),
       error && banner('bad', shorten(error, ERROR_LENGTH_MAX)),
       fields(job),
       broken,

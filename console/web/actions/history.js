@@ -3,12 +3,10 @@
 import { call, ignoring } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
 import { commandLine, parseDuration, plural, seconds } from '../lib/format.js';
-import { LEVEL_OF_HISTORY } from '../lib/level.js';
 import { reload } from '../lib/route.js';
 import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
 import { field } from '../parts/forms.js';
-import { levelBanner } from '../parts/level_banner.js';
 import { notify } from '../parts/notices.js';
 
 /** @param {string} name */
@@ -48,8 +46,6 @@ export function historyCommand(queue = 'QUEUE') {
 export async function historyOffBanner(name) {
   const queue = await call('Holdfast/GetQueue', { name }).catch(ignoring(404));
   if (seconds(queue?.keep_finished) > 0) return undefined;
-  const tooLow = await levelBanner('History needs', LEVEL_OF_HISTORY);
-  if (tooLow) return tooLow;
   return box(
     'banner spread accent',
     h(

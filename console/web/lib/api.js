@@ -19,9 +19,6 @@ export class ApiError extends Error {
   }
 }
 
-/** A node lacks the call or one of its fields, as it may during an upgrade. */
-export class TooOldError extends ApiError {}
-
 /** @param {unknown} error */
 export function messageOf(error) {
   return error instanceof Error ? error.message : String(error);
@@ -67,9 +64,10 @@ export async function send(path, request, signal, accepted = []) {
     dispatchEvent(new Event('unauthenticated'));
   const { status } = response;
   const { reason, metadata } = answer?.details?.[0] ?? {};
+  // During an upgrade, a proxy may pass the call to a node of the previous release.
   const lacksCall = answer && !reason && (status === 404 || status === 501);
   if (lacksCall || (status === 400 && / has no field /.test(answer?.message)))
-    throw new TooOldError(`A node is too old for this (${path}). Upgrade all nodes.`, status);
+    throw new ApiError(`A node is too old for this (${path}). Upgrade all nodes.`, status);
   const message = answer?.message ?? `The answer is not JSON (HTTP status ${status}).`;
   const guard = metadata?.warning;
   // The console offers a button instead of the flag.

@@ -47,7 +47,7 @@ export function logCard({ state, attempts, log, failure_records }) {
   const missing =
     state === 'JOB_STATE_RESERVED' &&
     note(
-      'The running attempt has no log here. Its handler has not called job.log, its worker or a node is older than 0.4.0, or the node that had the log is down or has restarted.',
+      'The running attempt has no log here. Its handler has not called job.log, or the node that had the log is down or has restarted.',
     );
   const source = newest && note(`Of failed attempt ${newest.attempt}`);
   return (

@@ -5,13 +5,11 @@ import { call, ignoring } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { STATES } from '../lib/filter.js';
 import { capitalize, number, plural } from '../lib/format.js';
-import { LEVEL_OF_OUTBOX } from '../lib/level.js';
 import { live } from '../lib/live.js';
 import { go, href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { batchLink, batchProgress, batchState } from '../parts/batch_progress.js';
 import { banner, card, facts, groupName, heading, link, queueLink } from '../parts/elements.js';
-import { levelBanner } from '../parts/level_banner.js';
 import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
 
@@ -42,8 +40,6 @@ async function drawBatches({ queue, running, page }) {
     page_size: PAGE_SIZE,
     page_token: page,
   });
-  const tooLow = batches.length === 0 && (await levelBanner('Batches need', LEVEL_OF_OUTBOX));
-  if (tooLow) return tooLow;
   const columns = COLUMNS.filter(({ title }) => !queue || title !== 'Queue');
   const empty = next_page_token
     ? 'No match among the batches examined so far.'

@@ -1,7 +1,6 @@
 import { call } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { bytes, fineSpan, number, seconds, span, words } from '../lib/format.js';
-import { LEVEL_OF_PLACEMENT } from '../lib/level.js';
 import { live } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
@@ -102,7 +101,7 @@ export function clusterView() {
         note(
           `${cluster.cluster_id} · feature level ${cluster.feature_level} · as node ${cluster.node_id} sees it`,
         ),
-        cluster.feature_level >= LEVEL_OF_PLACEMENT && link(href('placement'), 'Placement'),
+        link(href('placement'), 'Placement'),
         link(href('tokens'), 'Tokens'),
       ),
       table(columns, cluster.members, {

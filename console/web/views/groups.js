@@ -260,7 +260,6 @@ export function groupTable(groups, { omit, empty }) {
 async function drawGroups(order) {
   const { queue, search, waiting, overridden, page } = route().params;
   const isRanked = order !== 'name';
-  // An older node rejects the fields that it lacks, and can still list one queue by name.
   const response = await call('Holdfast/ListGroups', {
     queue,
     prefix: search,
@@ -286,14 +285,7 @@ async function drawGroups(order) {
         'warning',
         'There are too many groups to compare them all, so some may be missing or show too few jobs. Type the start of a name, or open the Groups tab of a queue.',
       ),
-    isRanked &&
-      queue &&
-      groups.some((group) => !group.queue) &&
-      banner('warning', "This list is by name, because the queue's leader is too old to sort it."),
-    groupTable(
-      groups.map((group) => ({ ...group, queue: queue ?? group.queue })),
-      { omit: queue && 'Queue', empty },
-    ),
+    groupTable(groups, { omit: queue && 'Queue', empty }),
     pager(
       isCut
         ? `Only the top ${PAGE_SIZE}. The order by name has all.`

@@ -4,7 +4,7 @@ import { bulk } from '../actions/bulk.js';
 import { editButton } from '../actions/edit_job.js';
 import { historyCommand, historyOffBanner } from '../actions/history.js';
 import { cancelJob, canRetry, deleteJob, rerunJob, retryJob, sendMessage } from '../actions/job.js';
-import { call, ignoring, TooOldError } from '../lib/api.js';
+import { call, ignoring } from '../lib/api.js';
 import { box } from '../lib/dom.js';
 import {
   bytes,
@@ -301,10 +301,6 @@ export function jobView({ id = '', more, page }) {
   const inTransit = new TransitJobPage(id, page);
   async function draw() {
     const found = await call('Holdfast/Peek', { ...request, with_log: true })
-      .catch((error) => {
-        if (error instanceof TooOldError) return call('Holdfast/Peek', request);
-        throw error;
-      })
       .catch(ignoring(404))
       .catch((error) => {
         why.explainFailure();

@@ -4,7 +4,6 @@ import { retryJob, sendMessage } from '../actions/job.js';
 import { call } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { capitalize, errorText, plural, shorten, words } from '../lib/format.js';
-import { LEVEL_OF_WORKFLOWS } from '../lib/level.js';
 import { live } from '../lib/live.js';
 import { href, hrefWith } from '../lib/route.js';
 import { StepList } from '../lib/steps.js';
@@ -13,7 +12,6 @@ import { button } from '../parts/buttons.js';
 import { banner, groupName, link, note, queueLink, scopedHeading, tab } from '../parts/elements.js';
 import { bodyPreview } from '../parts/job_body.js';
 import { sequel, stateWord, wordBadge } from '../parts/job_state.js';
-import { levelBanner } from '../parts/level_banner.js';
 import { pager, table } from '../parts/table.js';
 import { PREVIEWS } from './job_list.js';
 
@@ -142,8 +140,6 @@ async function drawWorkflows({ queue, state, page }, inputs) {
     page_token: page,
   });
   const { jobs, next_page_token, scanned_jobs } = response;
-  const tooLow = jobs.length === 0 && (await levelBanner('Workflows need', LEVEL_OF_WORKFLOWS));
-  if (tooLow) return tooLow;
   const part = partBanner(response);
   const empty =
     part || next_page_token
