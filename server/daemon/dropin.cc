@@ -27,6 +27,7 @@
 #include "base/status_macros.h"
 #include "base/stderr_log.h"
 #include "base/version.h"
+#include "queue/model/feature_level.h"
 #include "replication/node/group.h"
 #include "replication/node/log_write.h"
 #include "server/cluster/data_dir/data_dir.h"
@@ -180,7 +181,11 @@ absl::Status StartEngine(NodeEngine::Options engine, Node* node) {
   node->engine =
       std::make_unique<NodeEngine>(engine, node->log.get(), node->state.get(), EndDropInAtOnce);
   ReuseBlocksOn(node->engine->first_loop());
-  return node->engine->Start();
+  RETURN_IF_ERROR(node->engine->Start());
+  // The drop-in has no cluster to raise it. At this level, the previous release can start again.
+  if (node->data != nullptr) RETURN_IF_ERROR(node->data->RaiseLevel(kOldestServedLevel));
+  node->engine->RaiseTo(kOldestServedLevel);
+  return absl::OkStatus();
 }
 
 // A node for as long as it takes to bring the jobs in, each synced.
