@@ -7,7 +7,9 @@ holdfast_package(
     exclude = [
         "hand_out.cc",
         "hand_out.h",
+        "queries/*_query.cc",
     ],
+    folders = ["queries"],
     test_deps = [":hand_out"],
     unit = "machine",
     deps = [
@@ -19,6 +21,12 @@ holdfast_package(
         "//server/engine/codec",
         "@absl",
     ],
+)
+
+# A query's read uses the shard, which calls it. So these sources are part of the shard's library.
+filegroup(
+    name = "query_sources",
+    srcs = glob(["queries/*_query.cc"]),
 )
 
 # Separate, so that only the packages that hand out jobs depend on it.

@@ -2,7 +2,7 @@
 // and any job, wherever their shards are.
 //
 // A frontend turns bytes into a Command or a query, calls one method here, and turns what comes
-// back into bytes. It never sees shards, the log or the store.
+// back into bytes. It never sees shards, the log or the store. Each query has a file in queries/.
 //
 // Answers. `status` not ok: the engine did not do it or does not know:
 //   UNAVAILABLE         certainly not executed; try again or elsewhere
@@ -19,7 +19,6 @@
 #ifndef HOLDFAST_SERVER_ENGINE_ENGINE_H_
 #define HOLDFAST_SERVER_ENGINE_ENGINE_H_
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -27,27 +26,23 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/types.h"
-#include "queue/model/batch_record.h"
 #include "queue/model/command.h"
 #include "queue/model/ended_lease.h"
-#include "queue/model/failure_record.h"
 #include "queue/model/feature_level.h"
-#include "queue/model/group_record.h"
 #include "queue/model/job.h"
 #include "queue/model/job_note.h"
 #include "queue/model/outcome.h"
 #include "queue/model/records.h"
 #include "queue/model/state_hash.h"
-#include "queue/model/totals.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_ref.h"
+#include "server/engine/queries/query_table.h"
 #include "server/engine/wall_shift.h"
 
 namespace holdfast {
@@ -138,335 +133,6 @@ inline RequestIdentity DeliveryOf(const RequestIdentity& reserve) {
 
 // Names a reserve that has not been answered yet. 0: none.
 using ReserveId = StrongInt<struct ReserveIdTag, uint64_t>;
-
-// A job with an ending is no outbox entry here: read it with AsFinished (job_views.h).
-// Its group and batch are set if its note was asked for.
-struct JobView {
-  Job job;
-  std::string queue;
-  PayloadRef payload;                        // empty if not asked for
-  std::vector<FailureRecord> failures = {};  // oldest first
-  std::string group = {};                    // empty: none
-  std::string batch = {};                    // empty: none
-  std::optional<JobNote> note = std::nullopt;
-  bool keeps_record = false;
-};
-// `target` and `source` are as in LaneEnds (queue/tables/outbox.h), so they may name no queue.
-struct LaneView {
-  std::string target = {};
-  std::string source = {};
-  uint64_t entries = 0;
-  uint64_t bytes = 0;
-  LaneState state = {};
-  LogDuration waited = {};  // since state.waiting_since
-};
-struct JobGroupView {
-  std::string name = {};
-  std::array<uint64_t, kJobStates> counts = {};
-  // A limit, a run or a rate counts as a wait only if the group has ready jobs.
-  GroupWait wait = GroupWait::kNone;
-  LogTime wait_end = LogTime::Never();
-  JobId holding_job = {};  // with kBuried, kRetry, kLimit and kRun
-  JobId next_job = {};     // its first ready job; 0: none
-  LogTime next_created = {};
-  GroupOverrides overrides = {};
-
-  uint64_t jobs() const { return counts[0] + counts[1] + counts[2] + counts[3]; }
-};
-enum class GroupOrder : uint8_t { kName, kBacklog, kAge };
-// Lower ranks come first. REQUIRES: the order is not kName.
-inline uint64_t RankOfGroup(const JobGroupView& group, GroupOrder order) {
-  if (order == GroupOrder::kBacklog) return UINT64_MAX - group.jobs();
-  return group.next_job == JobId() ? UINT64_MAX : group.next_created.micros();
-}
-struct ReplicaView {
-  ShardId shard;
-  bool leading = false;
-  LogIndex applied;
-  uint64_t state_hash = 0;  // Machine::StateHash() there
-};
-struct CatalogEntry {
-  std::string key;
-  uint64_t version = 0;
-  std::string value;
-};
-struct ScheduleView {
-  ScheduleKey key;
-  ScheduleRow row;
-};
-
-// The parts that results consist of. routing/forward/read_fields.h sends them to other nodes.
-struct QueryStatus {
-  absl::Status status;
-  OutcomeCode code = OutcomeCode::kOk;  // kOk, or that a job, queue, schedule or batch is missing
-  LogTime now;                          // the shard's log time at the answer
-};
-struct PagePart {
-  bool more = false;  // there are more after the last one
-};
-struct MissingShardsPart {
-  std::vector<ShardId> missing_shards;  // that a partial list leaves out, ascending
-};
-struct JobsPart {
-  std::vector<JobView> jobs;
-};
-struct JobPagePart {
-  SetKey last;           // pass as `after` for the next page
-  JobId last_job;        // later jobs have higher ids
-  LogTime applied_time;  // later changes are not before this
-};
-struct QueuesPart {
-  std::vector<QueueRecord> queues;
-};
-// The policy of queues that have none. It differs between shards only if a PutDefaultRetryCommand
-// reached some of them; then it is that of any.
-struct DefaultRetryPart {
-  RetryPolicy default_retry;
-  bool defaults_differ = false;
-};
-struct TotalsPart {
-  ShardTotals totals;
-};
-struct ReplicasPart {
-  std::vector<ReplicaView> replicas;  // by shard
-};
-struct ClusterRecordPart {
-  ClusterRecordRow cluster_record;
-};
-struct SchedulesPart {
-  std::vector<ScheduleView> schedules;
-};
-struct CatalogPart {
-  std::vector<CatalogEntry> catalog;
-  // Differs whenever the rows of the prefix's section differ (queue/tables/catalog.h). 0: it has
-  // none.
-  uint64_t catalog_stamp = 0;
-};
-struct GroupsPart {
-  std::vector<JobGroupView> groups;
-  std::string last_group;  // pass as `after` for the next page
-};
-struct BatchesPart {
-  std::vector<BatchRow> batches;  // without their follow-ups
-};
-struct LanesPart {
-  std::vector<LaneView> lanes;
-  // Lanes of one source: all jobs that have left it so far departed no later than this. Those of a
-  // lane have arrived once it is not listed, or its `arrived` is no earlier.
-  LogTime last_departure;
-};
-
-struct StepsPart {
-  std::vector<std::string> step_rows;  // codec/step_codec.h decodes them
-};
-
-template <class... Parts>
-struct ResultWith : Parts... {};
-
-using JobResult = ResultWith<QueryStatus, JobsPart>;
-using JobListResult = ResultWith<JobResult, PagePart, JobPagePart>;
-using GroupListResult = ResultWith<QueryStatus, GroupsPart, PagePart>;
-using QueueResult = ResultWith<QueryStatus, QueuesPart, DefaultRetryPart>;
-using QueueListResult = ResultWith<QueueResult, PagePart, MissingShardsPart>;
-using TotalsResult = ResultWith<QueryStatus, TotalsPart, DefaultRetryPart>;
-using ReplicasResult = ResultWith<QueryStatus, ReplicasPart>;
-using ClusterRecordResult = ResultWith<QueryStatus, ClusterRecordPart>;
-using CatalogResult = ResultWith<QueryStatus, CatalogPart, PagePart>;
-using ScheduleResult = ResultWith<QueryStatus, SchedulesPart>;
-using ScheduleListResult = ResultWith<ScheduleResult, PagePart, MissingShardsPart>;
-using BatchListResult = ResultWith<QueryStatus, BatchesPart, PagePart, MissingShardsPart>;
-using LaneListResult = ResultWith<QueryStatus, LanesPart, PagePart>;
-using StepListResult = ResultWith<JobResult, StepsPart>;
-
-// The result of any query, for code that passes queries on or chooses one at run time.
-struct QueryResult
-    : ResultWith<QueryStatus, PagePart, MissingShardsPart, JobsPart, JobPagePart, QueuesPart,
-                 DefaultRetryPart, TotalsPart, ReplicasPart, ClusterRecordPart, SchedulesPart,
-                 CatalogPart, GroupsPart, BatchesPart, LanesPart, StepsPart> {
-  // Moves out the parts of one query's result.
-  template <class... Parts>
-  operator ResultWith<Parts...>() && {  // NOLINT(google-explicit-constructor)
-    return {Parts(static_cast<QueryResult&&>(*this))...};
-  }
-};
-inline QueryResult FailedQuery(absl::Status why) {
-  QueryResult result;
-  result.status = std::move(why);
-  return result;
-}
-using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
-
-// `stale`, in each query: answered from this node's replica as it is, whoever leads.
-// `partial`, in lists over all shards: an unavailable shard is left out, and named in the result.
-
-// A job by its id.
-struct JobQuery {
-  using Result = JobResult;
-  JobId job;
-  bool stale = false;
-  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
-  // Also finds the record of a finished job (queue/model/history.h), unless it has expired.
-  bool with_finished = false;
-  bool with_note = false;
-  bool with_payload = true;
-  // Also finds an outbox entry, whose view has the name of its lane. In a placed cluster, an older
-  // node rejects this with INVALID_ARGUMENT.
-  bool with_outbox_entry = false;
-};
-// The job that has a dedup key, at one moment within the call. kJobNotFound also for an unknown
-// queue, and for a key that an enqueue would find free. The other fields are as in JobQuery. In a
-// placed cluster, the status is UNIMPLEMENTED if an older node has to answer.
-struct JobKeyQuery {
-  using Result = JobResult;
-  std::string queue = {};
-  std::string dedup_key = {};
-  bool stale = false;
-  uint32_t failures_max = 0;
-  bool with_finished = false;
-  bool with_note = false;
-  bool with_payload = true;
-};
-// A job or its record without the payload, and its steps from the row `first` on: at most 1000 and
-// about 3 MiB, but at least one if there is any. Kinship::steps tells whether more follow.
-struct StepListQuery {
-  using Result = StepListResult;
-  JobId job = {};
-  uint32_t first = 0;
-  bool stale = false;
-  bool with_outbox_entry = false;  // as in a JobQuery
-};
-// The jobs of one queue in one state, in their set's order, after `after` (exclusive).
-// Default-constructed `after`: from the first.
-struct JobListQuery {
-  using Result = JobListResult;
-  std::string queue;
-  JobState state = JobState::kReady;
-  SetKey after;
-  uint32_t limit = 1;  // [1, 1000]
-  // Stop before payloads and failure texts together exceed this; at least one job is returned.
-  // 0: no payloads.
-  uint64_t payload_bytes_max = 0;
-  bool stale = false;
-  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
-  SetOrder order = SetOrder::kAscending;  // kDescending: from the last job, or before `after`
-  std::string group = {};                 // only the jobs of this group; empty: all
-  // Of ready jobs, with a limit of 1: the job whose group has its turn, if any has.
-  bool in_turn = false;
-  // Lists the queue's records by their end, including expired ones that are not collected yet.
-  // REQUIRES: the state is kBuried, and there is no group.
-  bool finished = false;
-  // A page's notes are bounded as its payloads are, and to 4 MiB if it has no payloads.
-  bool with_notes = false;
-};
-// The groups of one queue in byte order of their names, after `after` (exclusive).
-struct GroupListQuery {
-  using Result = GroupListResult;
-  static constexpr size_t kExaminedMax = 10'000;
-  // With an order: the groups that are compared, and for kAge, those beyond `limit` whose next job
-  // is read.
-  static constexpr size_t kRankedMax = 125'000;
-  static constexpr size_t kSpareCandidates = 200;
-
-  std::string queue = {};
-  std::string name = {};  // only this one; empty: any
-  std::string prefix = {};
-  std::string after = {};
-  bool only_waiting = false;  // then a page may be empty, and still have `more`
-  uint32_t limit = 100;       // [1, 1000]
-  bool stale = false;
-  bool only_overridden = false;  // pages are as with only_waiting
-  // Unless kName, the result has the first groups by RankOfGroup, and `more` means that a limit may
-  // have hidden some of them.
-  GroupOrder order = GroupOrder::kName;
-};
-struct QueueQuery {
-  using Result = QueueResult;
-  std::string queue;
-  bool stale = false;
-};
-// Queues over all shards in byte order of their names, after `after` (exclusive).
-struct QueueListQuery {
-  using Result = QueueListResult;
-  std::string after;
-  std::string prefix;
-  uint32_t limit = 100;  // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// Counts over all shards.
-struct TotalsQuery {
-  using Result = TotalsResult;
-  bool stale = false;
-};
-// How far this node's replica of each shard is.
-struct ReplicasQuery {
-  using Result = ReplicasResult;
-  static constexpr bool stale = true;
-};
-// The cluster's record (PutClusterRecordCommand).
-struct ClusterRecordQuery {
-  using Result = ClusterRecordResult;
-  bool stale = false;
-};
-// A page of catalog rows or schedules ends once it has this many bytes.
-inline constexpr size_t kRowPageBytesMax = 1 << 20;
-// The catalog's rows (PutCatalogCommand) whose keys begin with `prefix`, in byte order.
-struct CatalogQuery {
-  using Result = CatalogResult;
-  std::string prefix = {};
-  std::string after = {};  // exclusive
-  uint32_t limit = 1000;   // [0, 1000]; 0: only the stamp
-  bool stale = false;
-  ShardId shard = {};  // each has its own catalog
-};
-// One schedule, or kScheduleNotFound.
-struct ScheduleQuery {
-  using Result = ScheduleResult;
-  std::string queue = {};
-  std::string name = {};
-  bool stale = false;
-};
-// Schedules in order of (queue, name).
-struct ScheduleListQuery {
-  using Result = ScheduleListResult;
-  std::string queue = {};  // empty: of all queues
-  ScheduleKey after = {};  // exclusive
-  uint32_t limit = 100;    // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// Batches in order of (queue, name).
-struct BatchListQuery {
-  using Result = BatchListResult;
-  std::string queue = {};        // empty: of all queues
-  std::string name = {};         // with a queue: only this one, or kBatchNotFound
-  std::string after_queue = {};  // with after_name; exclusive
-  std::string after_name = {};
-  bool only_running = false;  // open or closed
-  uint32_t limit = 100;       // [1, 1000]
-  bool stale = false;
-  bool partial = false;
-};
-// The outbox's lanes that have outbox entries, those that have waited longest first.
-struct LaneListQuery {
-  using Result = LaneListResult;
-  // Empty: of all queues. kStoppingTarget: the lanes with that target, which no other list has.
-  std::string source = {};
-  uint32_t limit = 1000;  // [1, 1000]
-  bool stale = false;
-};
-// Ends when the standbys have all that the shard had committed before the call, or have been
-// skipped (replication/node/standby_watch.h). Only the shard's leader answers.
-struct StandbyBarrierQuery {
-  using Result = ResultWith<QueryStatus>;
-  static constexpr bool stale = false;
-  ShardId shard = {};
-  bool is_urgent = false;  // a slow standby is skipped sooner
-};
-using Query =
-    std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
-                 ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery, GroupListQuery,
-                 BatchListQuery, LaneListQuery, JobKeyQuery, StepListQuery, StandbyBarrierQuery>;
 
 // Waits until a job is finished or buried. The answer is that of a JobQuery with_finished and
 // with_note, with one failure record and no payload, as of a moment within the call. If the job has

@@ -61,6 +61,7 @@ def holdfast_package(
         private = [],
         exclude = [],
         folders = [],
+        more_srcs = [],
         copts = [],
         test_deps = [],
         test_options = {},
@@ -79,6 +80,7 @@ def holdfast_package(
       private: headers that other packages may not include.
       exclude: files that belong to other rules of the package.
       folders: subfolders whose files belong to the library and its tests too.
+      more_srcs: filegroups of .cc files in other packages that belong to the library too.
       copts: for the library and the tests.
       test_deps: the libraries that only the tests include.
       test_options: size, data, tags and so on, by the name of a test. "*" applies to every test.
@@ -89,6 +91,7 @@ def holdfast_package(
     """
     name = name or native.package_name().rpartition("/")[2]
     srcs = native.glob(_in(folders, ["*.cc"]), exclude = _in(folders, _NOT_LIBRARY) + exclude)
+    srcs = srcs + more_srcs
     hdrs = native.glob(_in(folders, ["*.h"]), exclude = private + exclude)
     if srcs or hdrs:
         holdfast_library(name, srcs + private, hdrs, copts = copts, deps = deps, **kwargs)

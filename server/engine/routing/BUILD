@@ -7,10 +7,7 @@ holdfast_package(
         "//tests/api/contract:one_node_test",
         "//tests/cluster:cluster_requests_test",
     ],
-    private = [
-        "schedule_pages.h",
-        "short_notes.h",
-    ],
+    private = ["short_notes.h"],
     test_deps = [
         "//queue/testing",
         "//server/engine/routing/testing",

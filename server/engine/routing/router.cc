@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -19,7 +18,6 @@
 #include "server/engine/hand_out.h"
 #include "server/engine/routing/late_grants.h"
 #include "server/engine/routing/router_gathering.h"
-#include "server/engine/routing/schedule_pages.h"
 #include "server/engine/routing/short_notes.h"
 #include "server/engine/shard/disk_pass.h"
 #include "xxhash.h"
@@ -40,55 +38,31 @@ Refs Pick(const Refs& refs, const std::vector<size_t>& places) {
   return picked;
 }
 
-// How many queues to ask each shard for. Names spread evenly, so this nearly always fills the page.
-uint32_t PageShare(uint32_t limit, size_t shards) {
-  return static_cast<uint32_t>(std::min<size_t>(limit, limit / shards * 5 / 4 + 16));
+Query ShareOfQuery(const Query& query, uint32_t shards) {
+  const auto share = [shards](const auto& asked) -> Query {
+    if constexpr (requires { asked.ShareOf(shards); }) return asked.ShareOf(shards);
+    return asked;
+  };
+  return std::visit(share, query);
 }
 
-// Keeps the first `limit` queues by name. Records are large, so only their addresses are sorted.
-void KeepFirstQueues(uint32_t limit, QueryResult* result) {
-  std::vector<QueueRecord*> order;
-  order.reserve(result->queues.size());
-  for (QueueRecord& queue : result->queues) order.push_back(&queue);
-  std::sort(order.begin(), order.end(),
-            [](const QueueRecord* a, const QueueRecord* b) { return a->name < b->name; });
-  if (order.size() > limit) {
-    order.resize(limit);
-    result->more = true;
-  }
-  std::vector<QueueRecord> first;
-  first.reserve(order.size());
-  for (QueueRecord* queue : order) first.push_back(std::move(*queue));
-  result->queues = std::move(first);
+void MergeQueryPage(const Query& query, QueryResult* page, QueryResult* all) {
+  const auto merge = [page, all](const auto& asked) {
+    if constexpr (requires { asked.Merge(page, all); }) asked.Merge(page, all);
+  };
+  std::visit(merge, query);
+  all->more |= page->more;
+  all->now = std::max(all->now, page->now);
 }
 
-// Moves a shard's page into `all`, which keeps the first `limit` in the order of `before`.
-template <class Item, class Before>
-void MergeShardPage(std::vector<Item>* page, uint32_t limit, Before before, std::vector<Item>* all,
-                    bool* more) {
-  if (page->empty()) return;
-  std::move(page->begin(), page->end(), std::back_inserter(*all));
-  std::sort(all->begin(), all->end(), before);
-  if (all->size() <= limit) return;
-  all->resize(limit);
-  *more = true;
-}
-
-bool IsEarlierBatch(const BatchRow& a, const BatchRow& b) {
-  return std::tie(a.queue, a.name) < std::tie(b.queue, b.name);
-}
-
-bool IsOlderLane(const LaneView& a, const LaneView& b) {
-  return std::tie(b.waited, a.target, a.source) < std::tie(a.waited, b.target, b.source);
-}
-
-bool MayBePartial(const Query& query) {
-  return std::visit(
-      [](const auto& list) {
-        if constexpr (requires { list.partial; }) return list.partial;
-        return false;
-      },
-      query);
+// False if the shards' shares were too small.
+bool FinishQueryMerge(const Query& query, QueryResult* all) {
+  std::ranges::sort(all->missing_shards);
+  const auto finish = [all](const auto& asked) {
+    if constexpr (requires { asked.Finish(all); }) return asked.Finish(all);
+    return true;
+  };
+  return std::visit(finish, query) || !all->status.ok();
 }
 
 // An enqueue counts for its queue and for its client. Other commands count apart from enqueues, so
@@ -457,51 +431,22 @@ void Router::CancelReserve(ReserveId id) {
   multi->Cancel();
 }
 
+std::optional<uint32_t> Router::ShardOfRoute(const QueryRoute& route) const {
+  if (const auto* job = std::get_if<JobId>(&route)) return ShardOf(*job);
+  if (const auto* shard = std::get_if<ShardId>(&route)) return shard->value();
+  const auto* name = std::get_if<std::string_view>(&route);
+  if (name == nullptr) return std::nullopt;
+  const std::optional<LaneEnds> lane = ParseLaneName(*name);
+  return lane.has_value() ? ShardOfLaneEnd(lane->source, info_.shards).value()
+                          : ShardOfQueue(*name);
+}
+
 void Router::Ask(Query query, QueryDone done) {
-  uint32_t shard = 0;
-  if (const auto* job = std::get_if<JobQuery>(&query)) {
-    shard = ShardOf(job->job);
-  } else if (const auto* steps = std::get_if<StepListQuery>(&query)) {
-    shard = ShardOf(steps->job);
-  } else if (const auto* key = std::get_if<JobKeyQuery>(&query)) {
-    shard = ShardOfQueue(key->queue);
-  } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
-    const std::optional<LaneEnds> lane = ParseLaneName(list->queue);
-    const auto shards = static_cast<uint32_t>(shards_.size());
-    shard =
-        lane.has_value() ? ShardOfLaneEnd(lane->source, shards).value() : ShardOfQueue(list->queue);
-  } else if (const auto* groups = std::get_if<GroupListQuery>(&query)) {
-    shard = ShardOfQueue(groups->queue);
-  } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {
-    shard = ShardOfQueue(queue->queue);
-  } else if (const auto* schedule = std::get_if<ScheduleQuery>(&query)) {
-    shard = ShardOfQueue(schedule->queue);
-  } else if (const auto* schedules = std::get_if<ScheduleListQuery>(&query)) {
-    if (schedules->queue.empty()) return AskAllShards(query, schedules->limit, std::move(done));
-    shard = ShardOfQueue(schedules->queue);
-  } else if (const auto* batches = std::get_if<BatchListQuery>(&query)) {
-    if (batches->queue.empty()) return AskAllShards(query, batches->limit, std::move(done));
-    shard = ShardOfQueue(batches->queue);
-  } else if (const auto* lanes = std::get_if<LaneListQuery>(&query)) {
-    if (lanes->source.empty() || lanes->source == kStoppingTarget) {
-      return AskAllShards(query, lanes->limit, std::move(done));
-    }
-    shard = ShardOfQueue(lanes->source);
-  } else if (const auto* catalog = std::get_if<CatalogQuery>(&query)) {
-    shard = catalog->shard.value();
-    CHECK_LT(shard, shards_.size());
-  } else if (const auto* barrier = std::get_if<StandbyBarrierQuery>(&query)) {
-    shard = barrier->shard.value();
-    CHECK_LT(shard, shards_.size());
-  } else if (std::holds_alternative<ClusterRecordQuery>(query)) {
-    shard = 0;
-  } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
-    QueueListQuery share = *queues;
-    share.limit = PageShare(queues->limit, shards_.size());
-    return AskAllShards(share, queues->limit, std::move(done));
-  } else {
-    return AskAllShards(query, 0, std::move(done));
-  }
+  const std::optional<uint32_t> only = ShardOfRoute(TraitsOfQuery(query).route);
+  if (!only.has_value())
+    return AskAllShards(query, ShareOfQuery(query, info_.shards), std::move(done));
+  const uint32_t shard = *only;
+  CHECK_LT(shard, shards_.size());
   shards_[shard].loop->Post(
       [to = shards_[shard].leader_client->reader(), query = std::move(query),
        done = std::move(done)]() mutable { to->Ask(std::move(query), std::move(done)); });
@@ -534,17 +479,17 @@ void Router::CancelWait(WaitId id) {
   at.loop->Post([to = at.leader_client->reader(), id] { to->CancelWait(id); });
 }
 
-void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
+void Router::AskAllShards(const Query& query, const Query& share, QueryDone done) {
   struct Lists {
+    Query query;
     absl::Mutex mutex;
     size_t left ABSL_GUARDED_BY(mutex) = 0;
     bool has_part ABSL_GUARDED_BY(mutex) = false;
     QueryResult result ABSL_GUARDED_BY(mutex);
-    // Queues after this name may be missing: a shard had more than it was asked for.
-    std::optional<std::string> horizon ABSL_GUARDED_BY(mutex);
     QueryDone done;
   };
   auto lists = std::make_shared<Lists>();
+  lists->query = query;
   lists->done = std::move(done);
   {
     absl::MutexLock lock(&lists->mutex);
@@ -552,43 +497,24 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
   }
   for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
     const LeaderClientOnLoop& at = shards_[shard];
-    at.loop->Post([this, to = at.leader_client->reader(), query, limit, lists, shard] {
-      to->Ask(query, [this, query, lists, limit, shard](QueryResult part) {
+    at.loop->Post([this, to = at.leader_client->reader(), share, lists, shard] {
+      to->Ask(share, [this, lists, shard](QueryResult part) {
         absl::MutexLock lock(&lists->mutex);
         QueryResult& all = lists->result;
         // A list without any shard is a failure.
-        const bool is_left_out = absl::IsUnavailable(part.status) && MayBePartial(query) &&
+        const bool is_left_out = absl::IsUnavailable(part.status) &&
+                                 TraitsOfQuery(lists->query).partial &&
                                  all.missing_shards.size() + 1 < shards_.size();
         is_left_out ? all.missing_shards.push_back(ShardId(shard)) : all.status.Update(part.status);
-        if (!part.schedules.empty()) MergeSchedulePage(&part, limit, &all);
-        MergeShardPage(&part.batches, limit, IsEarlierBatch, &all.batches, &all.more);
-        MergeShardPage(&part.lanes, limit, IsOlderLane, &all.lanes, &all.more);
-        all.more |= part.more;
-        all.now = std::max(all.now, part.now);
-        all.totals += part.totals;
+        MergeQueryPage(lists->query, &part, &all);
         if (!is_left_out) {
           const bool is_first = !std::exchange(lists->has_part, true);
           all.defaults_differ |= !is_first && part.default_retry != all.default_retry;
           all.default_retry = part.default_retry;
         }
-        if (part.more && !part.queues.empty()) {
-          const std::string& last = part.queues.back().name;
-          if (!lists->horizon.has_value() || last < *lists->horizon) lists->horizon = last;
-        }
-        std::move(part.queues.begin(), part.queues.end(), std::back_inserter(all.queues));
-        std::move(part.replicas.begin(), part.replicas.end(), std::back_inserter(all.replicas));
         if (--lists->left > 0) return;
-        std::sort(all.replicas.begin(), all.replicas.end(),
-                  [](const ReplicaView& a, const ReplicaView& b) { return a.shard < b.shard; });
-        std::ranges::sort(all.missing_shards);
-        KeepFirstQueues(limit, &all);
-        if (all.status.ok() && lists->horizon.has_value() &&
-            (all.queues.size() < limit || all.queues.back().name > *lists->horizon)) {
-          QueueListQuery whole = std::get<QueueListQuery>(query);
-          whole.limit = limit;
-          return AskAllShards(whole, limit, std::move(lists->done));
-        }
-        std::move(lists->done)(std::move(all));
+        if (FinishQueryMerge(lists->query, &all)) return std::move(lists->done)(std::move(all));
+        AskAllShards(lists->query, lists->query, std::move(lists->done));
       });
     });
   }

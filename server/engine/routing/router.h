@@ -16,6 +16,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -101,9 +102,10 @@ class Router final : public Engine {
   ExecuteDone WithoutEndedLeases(ExecuteDone done);
   // A reserve over several shards, or with a request id.
   void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
-  // The lists, totals and replicas of all shards; of a list the first `limit`. The
-  // query's own limit is for each shard, and is raised if it proves too low.
-  void AskAllShards(const Query& query, uint32_t limit, QueryDone done);
+  // nullopt: every shard.
+  std::optional<uint32_t> ShardOfRoute(const QueryRoute& route) const;
+  // Sends `share` to every shard, and merges their results into that of `query`.
+  void AskAllShards(const Query& query, const Query& share, QueryDone done);
 
   const std::vector<LeaderClientOnLoop> shards_;
   HolderRegistry* const holders_;

@@ -2,7 +2,6 @@
 
 #include <memory>
 #include <utility>
-#include <variant>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -25,11 +24,11 @@ ShardReader::ShardReader(const Options& options, const Parts& parts)
 
 void ShardReader::Ask(Query query, QueryDone done) {
   ShardQueries* const local = shard_->queries();
-  const bool needs_leader = std::holds_alternative<StandbyBarrierQuery>(query);
+  const QueryTraits traits = TraitsOfQuery(query);
+  const bool needs_leader = traits.replica == QueryReplica::kLeader;
   if (!route_.role.is_placed && !needs_leader) return local->Ask(std::move(query), std::move(done));
-  if (std::holds_alternative<ReplicasQuery>(query)) return AskOwnReplica(std::move(done));
-  const bool stale = std::visit([](const auto& asked) { return asked.stale; }, query);
-  Freshness freshness = stale ? Freshness::kStale : Freshness::kLinearizable;
+  if (traits.replica == QueryReplica::kOwn) return AskOwnReplica(std::move(query), std::move(done));
+  Freshness freshness = traits.stale ? Freshness::kStale : Freshness::kLinearizable;
   if (needs_leader) freshness = Freshness::kAtLeader;
   if (route_.IsLocal(freshness)) return local->AskUnlessVacant(std::move(query), std::move(done));
   std::string request = EncodeReadRequest(query);
@@ -43,9 +42,9 @@ void ShardReader::Ask(Query query, QueryDone done) {
 }
 
 // A replica that is filled or dropped must not fail the list of the others.
-void ShardReader::AskOwnReplica(QueryDone done) {
+void ShardReader::AskOwnReplica(Query query, QueryDone done) {
   shard_->queries()->AskUnlessVacant(
-      ReplicasQuery(), [done = std::move(done)](QueryResult result) mutable {
+      std::move(query), [done = std::move(done)](QueryResult result) mutable {
         std::move(done)(result.status.ok() ? std::move(result) : QueryResult());
       });
 }

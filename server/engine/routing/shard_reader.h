@@ -5,7 +5,7 @@
 //   placed, with a complete replica     the leader                    the local replica
 //   placed, without one                 the leader                    any complete replica
 //
-// A StandbyBarrierQuery always goes to the leader.
+// That is for QueryReplica::kAny. Other queries always go to the leader, or to the local replica.
 //
 // Waits and unanswered remote queries move when the role or the leader changes. In a placed
 // cluster, a stale query may therefore see less than an earlier linearizable one.
@@ -46,8 +46,8 @@ class ShardReader {
 
   ShardReader(const Options& options, const Parts& parts);
 
-  // As those of ShardQueries. Errors: also those of RemoteReads. A ReplicasQuery is always local,
-  // and lists nothing for a vacant replica.
+  // As those of ShardQueries. Errors: also those of RemoteReads. With QueryReplica::kOwn, a vacant
+  // replica gives an empty result.
   void Ask(Query query, QueryDone done);
   void AskProspect(ProspectQuery query, ProspectDone done);
 
@@ -63,7 +63,7 @@ class ShardReader {
   void Stop();
 
  private:
-  void AskOwnReplica(QueryDone done);
+  void AskOwnReplica(Query query, QueryDone done);
   void FollowRoute();
 
   Shard* const shard_;

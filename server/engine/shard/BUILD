@@ -7,6 +7,7 @@ holdfast_package(
         "//tests/api/contract:one_node_test",
         "//tests/cluster:cluster_requests_test",
     ],
+    more_srcs = ["//server/engine:query_sources"],
     test_deps = ["//server/engine/routing/testing"],
     unit = "shard",
     deps = [

@@ -8,7 +8,6 @@
 #define HOLDFAST_SERVER_ENGINE_SHARD_SHARD_LISTS_H_
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -37,25 +36,12 @@ class ShardLists {
     Applier* applier = nullptr;
   };
 
-  explicit ShardLists(const Parts& parts) : parts_(parts) {}
-
-  // Sets the status, the code, `more`, and `jobs` without payloads, failure records and notes. A
-  // list of finished jobs has kQueueNotFound if there is no history.
-  void ListJobs(const JobListQuery& query, QueryDone done);
-  // Sets the status, the code, `more`, `groups` and `last_group`. Waits are judged at `now`.
-  void ListGroups(const GroupListQuery& query, LogTime now, QueryDone done);
-
-  // A job with the names of its queue, group and batch. `loaded` has the groups that are cold.
-  // A finished job gets only the name of the queue that it has left.
-  JobView ViewOf(const Job& job, const std::vector<GroupRecord>& loaded = {}) const;
-
- private:
   // The jobs of one of a queue's sets, or of one of a group's.
   struct JobPage {
     std::string queue;
     SetKind kind = SetKind::kReady;
     GroupId group = {};
-    SetKey after = {};  // as in JobListQuery
+    SetKey after = {};  // exclusive; the default: from the first
     SetOrder order = SetOrder::kAscending;
     size_t limit = 1;
     size_t rows = 0;        // to read at once, if that is more than the limit needs
@@ -67,23 +53,29 @@ class ShardLists {
   };
   // `more`: the page ends at the result's last_group, and may be empty.
   using GroupsDone = absl::AnyInvocable<void(QueryResult, std::vector<GroupRecord>) &&>;
-  struct GroupListing;
 
+  explicit ShardLists(const Parts& parts) : parts_(parts) {}
+
+  // Sets the status, the code, `more`, and `jobs` without payloads, failure records and notes. A
+  // list of finished jobs has kQueueNotFound if there is no history.
+  void FindJobs(JobPage page, QueryDone done);
+  // Sets the status, the code, `more` and `last_group`.
+  void FindGroups(GroupPage page, GroupsDone done);
+
+  // A job with the names of its queue, group and batch. `loaded` has the groups that are cold.
+  // A finished job gets only the name of the queue that it has left.
+  JobView ViewOf(const Job& job, const std::vector<GroupRecord>& loaded = {}) const;
+
+ private:
   // Calls `read(snapshot)` off the loop, then `then(its result, is_current)` on the loop.
   template <class Read, class Then>
   void ReadStored(Read read, Then then);
 
   // The parts of the index that have the page's jobs. Empty: there is no such queue.
   std::vector<Needs::Scan> ScansOf(const JobPage& page) const;
-  void FindJobs(JobPage page, QueryDone done);
   void MergeJobs(JobPage page, const std::vector<Needs::Scan>& scans, Loaded stored,
                  QueryDone done);
-  void FindGroups(GroupPage page, GroupsDone done);
   void MergeGroups(const GroupPage& page, StoredGroups stored, GroupsDone done);
-  void ExamineGroups(const std::shared_ptr<GroupListing>& listing, GroupPage page);
-  void RankGroups(const std::shared_ptr<GroupListing>& listing, GroupPage page);
-  void FinishRanking(const std::shared_ptr<GroupListing>& listing);
-  void AddJobsOfGroups(const std::shared_ptr<GroupListing>& listing);
 
   const Parts parts_;
 };

@@ -1,4 +1,5 @@
-// Answers queries about one shard from this node's replica of it.
+// Runs queries on this node's replica of one shard, and has the reads that several of them share.
+// Each query's own read is in queries/.
 //
 // What is in memory is answered on the loop. What is not is read from the state store off the loop.
 //
@@ -44,6 +45,14 @@ struct Prospect {
 };
 using ProspectDone = absl::AnyInvocable<void(absl::StatusOr<Prospect>) &&>;
 
+QueryTraits TraitsOfQuery(const Query& query);
+
+// nullptr for a lane, which shows only in a list of its jobs.
+const QueueRecord* FindVisibleQueue(const Machine& machine, const std::string& name);
+// False unless the job has a record at `now`. An outbox entry becomes the record that it will
+// leave.
+bool ShowAsFinished(const Machine& machine, LogTime now, JobView* view);
+
 class ShardQueries {
  public:
   struct Parts {
@@ -73,7 +82,8 @@ class ShardQueries {
   LogTime TimeNow() const { return parts_.leadership->Now(); }
   uint32_t shard_count() const { return parts_.shards; }
 
-  // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
+  // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier and
+  // ShardLeadership::CheckServes.
   void Ask(Query query, QueryDone done);
   // As Ask, for a placed cluster: UNAVAILABLE if the replica is vacant, or is dropped meanwhile.
   void AskUnlessVacant(Query query, QueryDone done);
@@ -82,49 +92,38 @@ class ShardQueries {
   // Answers a reserve that nothing is ready, once it is certain that this replica still leads.
   void AnswerNothingReady(ExecuteDone done);
 
- private:
-  struct SideRows {
+  // --- For the queries' reads.
+
+  // The turn, the group's job, and perhaps the job after it.
+  static constexpr int kLoadsForTurnMax = 3;
+  struct JobDetails {
     uint32_t failures_max = 0;
     bool notes = false;
+    bool payloads = false;
   };
 
-  void Answer(const JobQuery& query, QueryDone done);
-  void Answer(const JobListQuery& query, QueryDone done);
-  void Answer(const QueueQuery& query, QueryDone done);
-  void Answer(const QueueListQuery& query, QueryDone done);
-  void Answer(const TotalsQuery& query, QueryDone done);
-  void Answer(const ReplicasQuery& query, QueryDone done);
-  void Answer(const ClusterRecordQuery& query, QueryDone done);
-  void Answer(const CatalogQuery& query, QueryDone done);
-  void Answer(const ScheduleQuery& query, QueryDone done);
-  void Answer(const ScheduleListQuery& query, QueryDone done);
-  void Answer(const GroupListQuery& query, QueryDone done);
-  void Answer(const BatchListQuery& query, QueryDone done);
-  void Answer(const LaneListQuery& query, QueryDone done);
-  void Answer(const JobKeyQuery& query, QueryDone done);
-  void Answer(const StepListQuery& query, QueryDone done);
-  void Answer(const StandbyBarrierQuery& query, QueryDone done);
-  // Starts `query` again if the job changes while its stored row is read.
-  template <class Asked>
-  void FindJob(const Asked& query, JobId id, QueryDone done);
-  // Answers with the newest job that the key names. `rows`: the stored rows that were just read.
-  void FindByKey(const JobKeyQuery& query, const Loaded& rows, QueryDone done);
+  const Parts& parts() const { return parts_; }
+  const Machine& machine() const { return *machine_; }
+  ShardLists* lists() { return &lists_; }
+  QueryResult ResultNow() const;
+  QueryResult JobNotFound() const;
+  // Calls `then` on the loop with the job's current row. Calls `done` instead if there is none.
+  using JobFound = absl::AnyInvocable<void(JobView, QueryDone) &&>;
+  void FindJob(JobId id, QueryDone done, JobFound then);
   // Reads stored rows without loading them. Unless that fails, `then` runs on the loop, and gets
   // what FilterLoaded makes of them.
   using RowsRead = absl::AnyInvocable<void(std::optional<Loaded>, QueryDone) &&>;
   void ReadCold(Needs needs, QueryDone done, RowsRead then);
-  void AnswerJob(const JobQuery& query, JobView job, QueryDone done);
-  void AnswerJob(const JobKeyQuery& query, JobView job, QueryDone done);
-  void AnswerJob(const StepListQuery& query, JobView job, QueryDone done);
-  // `loads_left`: how often it may still fetch rows before it answers as a list.
-  void AnswerInTurn(JobListQuery query, int loads_left, QueryDone done);
-  void FinishList(const JobListQuery& query, QueryResult result, QueryDone done);
+  // Adds the details to the result's jobs, and passes it to `done`.
+  void CompleteJobs(QueryResult result, JobDetails details, QueryDone done);
+
+ private:
+  template <class Asked>
+  void Answer(const Asked& query, QueryDone done);
   // Adds the failure records and notes that are in memory. Returns what adds the others and then
   // calls `done`.
-  QueryDone AddSideRows(QueryResult* result, SideRows wanted, QueryDone done);
-  void AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done);
+  QueryDone AddSideRows(QueryResult* result, JobDetails wanted, QueryDone done);
   void LoadOffer(std::vector<std::string> queues, uint32_t max, int loads_left, OfferDone done);
-  QueryResult ResultNow();
 
   const Parts parts_;
   const Machine* const machine_;

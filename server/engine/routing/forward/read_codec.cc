@@ -52,6 +52,12 @@ class ReadFieldWriter {
     (Put(values), ...);
   }
   void Require(bool) {}
+  void RequirePageLimit(uint32_t /*limit*/) {}
+  // Two flags in the place of the first. The second is of a later level, and an older node rejects
+  // it.
+  void FlagPair(bool first, bool later) { Put((first ? 1 : 0) | (later ? 2 : 0)); }
+  // Sets a member from what was read.
+  void Assign(const auto& /*member*/, auto /*value*/) {}
   // Whether an optional last field follows.
   static bool Continues(bool has_field) { return has_field; }
 
@@ -64,6 +70,8 @@ class ReadFieldWriter {
       PutVarint(&out_, static_cast<uint64_t>(value));
     } else if constexpr (FixedList<Value>) {
       for (const auto& item : value) Put(item);
+    } else if constexpr (requires { Value::Fields(*this, value); }) {
+      Value::Fields(*this, value);
     } else {
       read_fields::Fields(*this, value);
     }
@@ -122,6 +130,13 @@ class ReadFieldReader {
     (Get(values), ...);
   }
   void Require(bool holds) { ok_ = ok_ && holds; }
+  void RequirePageLimit(uint32_t limit) { Require(limit >= 1 && limit <= kReadItemsMax); }
+  void FlagPair(bool& first, bool& later) {
+    const uint64_t both = Number(3);
+    first = (both & 1) != 0;
+    later = (both & 2) != 0;
+  }
+  void Assign(auto& member, auto value) { member = value; }
   bool Continues(bool /*has_field*/) const { return in_.remaining() > 0; }
 
   // Reads the alternative at `index`.
@@ -160,6 +175,8 @@ class ReadFieldReader {
       value = static_cast<Value>(Number(std::numeric_limits<Value>::max()));
     } else if constexpr (FixedList<Value>) {
       for (auto& item : value) Get(item);
+    } else if constexpr (requires { Value::Fields(*this, value); }) {
+      Value::Fields(*this, value);
     } else {
       read_fields::Fields(*this, value);
     }
@@ -236,33 +253,22 @@ absl::StatusOr<Body> DecodeReadReply(ReadFieldReader in) {
   return body;
 }
 
+template <class Io, class Result>
+void FieldsOfQueryReply(Io& io, const Query& query, Result& result) {
+  io(result);
+  const auto own_parts = [&io, &result](const auto& asked) {
+    if constexpr (requires { asked.OwnParts(io, result); }) asked.OwnParts(io, result);
+  };
+  std::visit(own_parts, query);
+}
+
 // Callers take the one item of a successful answer without looking, and go on after a full page.
 bool HasShapeOfAnswer(const Query& query, const QueryResult& result) {
-  const size_t one = result.code == OutcomeCode::kOk ? 1 : 0;
-  if (std::holds_alternative<QueueQuery>(query)) return result.queues.size() == one;
-  if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
-    return !result.more || result.queues.size() == queues->limit;
-  }
-  if (!result.queues.empty()) return false;
-  if (std::holds_alternative<JobQuery>(query) || std::holds_alternative<JobKeyQuery>(query)) {
-    return result.jobs.size() == one;
-  }
-  if (const auto* steps = std::get_if<StepListQuery>(&query)) {
-    return result.jobs.size() == one &&
-           result.step_rows.empty() == (one == 0 || steps->first >= result.jobs[0].job.kin.steps);
-  }
-  if (std::holds_alternative<ScheduleQuery>(query)) return result.schedules.size() == one;
-  if (const auto* batches = std::get_if<BatchListQuery>(&query)) {
-    if (!batches->queue.empty() && !batches->name.empty()) return result.batches.size() == one;
-    return !result.more || !result.batches.empty();
-  }
-  if (const auto* catalog = std::get_if<CatalogQuery>(&query)) {
-    return !result.more || catalog->limit == 0 || !result.catalog.empty();
-  }
-  if (std::holds_alternative<ScheduleListQuery>(query)) {
-    return !result.more || !result.schedules.empty();
-  }
-  return true;
+  const auto fits = [&result](const auto& asked) {
+    if constexpr (requires { asked.Fits(result); }) return asked.Fits(result);
+    return true;
+  };
+  return std::visit(fits, query);
 }
 
 }  // namespace
@@ -296,8 +302,12 @@ std::string EncodeReadFailure(const absl::Status& why) {
   return std::move(out).Finish();
 }
 
-std::string EncodeQueryReply(const QueryResult& result) {
-  return result.status.ok() ? EncodeReadReply(result) : EncodeReadFailure(result.status);
+std::string EncodeQueryReply(const Query& query, const QueryResult& result) {
+  if (!result.status.ok()) return EncodeReadFailure(result.status);
+  ReadFieldWriter out;
+  out(absl::StatusCode::kOk);
+  FieldsOfQueryReply(out, query, result);
+  return std::move(out).Finish();
 }
 
 std::string EncodeProspectReply(const Prospect& prospect) { return EncodeReadReply(prospect); }
@@ -310,10 +320,12 @@ absl::Status StatusOfReadReply(std::string_view bytes) {
 }
 
 QueryResult DecodeQueryReply(const Query& query, const std::shared_ptr<const std::string>& bytes) {
-  absl::StatusOr<QueryResult> result = DecodeReadReply<QueryResult>(ReadFieldReader(*bytes, bytes));
-  if (!result.ok()) return FailedQuery(result.status());
-  if (!HasShapeOfAnswer(query, *result)) return FailedQuery(MalformedReadReply());
-  return *std::move(result);
+  ReadFieldReader in(*bytes, bytes);
+  if (absl::Status status = ReadReplyHead(in); !status.ok()) return FailedQuery(status);
+  QueryResult result;
+  FieldsOfQueryReply(in, query, result);
+  if (!in.Done() || !HasShapeOfAnswer(query, result)) return FailedQuery(MalformedReadReply());
+  return result;
 }
 
 absl::StatusOr<Prospect> DecodeProspectReply(std::string_view bytes) {

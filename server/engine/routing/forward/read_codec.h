@@ -69,7 +69,7 @@ absl::StatusOr<ReadRequest> DecodeReadRequest(std::string_view bytes);
 
 // The reply to any request that has failed. REQUIRES: !why.ok().
 std::string EncodeReadFailure(const absl::Status& why);
-std::string EncodeQueryReply(const QueryResult& result);
+std::string EncodeQueryReply(const Query& query, const QueryResult& result);
 std::string EncodeProspectReply(const Prospect& prospect);
 std::string EncodeWaitReply(const WaitReply& reply);
 

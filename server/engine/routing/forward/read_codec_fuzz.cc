@@ -29,7 +29,8 @@ void TryQueryReply(const std::string& bytes, const Query& query) {
     if (!result.status.ok()) return result.status;
     return result;
   };
-  TryReadBytes(bytes, decode, EncodeQueryReply);
+  TryReadBytes(bytes, decode,
+               [&query](const QueryResult& result) { return EncodeQueryReply(query, result); });
 }
 
 }  // namespace
@@ -42,5 +43,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   holdfast::TryReadBytes(bytes, holdfast::DecodeWaitReply, holdfast::EncodeWaitReply);
   holdfast::TryQueryReply(bytes, holdfast::JobQuery());
   holdfast::TryQueryReply(bytes, holdfast::QueueListQuery());
+  holdfast::TryQueryReply(bytes, holdfast::StepListQuery());
   return 0;
 }

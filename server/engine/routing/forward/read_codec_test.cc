@@ -1,5 +1,5 @@
-// read_fields.h stops compiling when a struct gets a member. These tests find one that it names but
-// does not carry, because they fill and compare the structs without it.
+// A Fields function stops compiling when a struct gets a member. These tests find one that it names
+// but does not carry, because they fill and compare the structs without it.
 
 #include "server/engine/routing/forward/read_codec.h"
 
@@ -72,8 +72,7 @@ auto ReadTie(const LaneView& v) {
 auto ReadTie(const QueryResult& v) {
   return std::tie(v.status, v.code, v.more, v.last, v.cluster_record.version,
                   v.cluster_record.record, v.default_retry, v.defaults_differ, v.now, v.last_job,
-                  v.applied_time, v.catalog_stamp, v.last_group, v.batches, v.last_departure,
-                  v.step_rows);
+                  v.applied_time, v.catalog_stamp, v.last_group, v.batches, v.last_departure);
 }
 auto ReadTie(const RequestIdentity& v) {
   return std::tie(v.session, v.sequence, v.floor, v.digest_high, v.digest_low, v.lifetime, v.slot);
@@ -233,9 +232,9 @@ TEST(ReadCodec, EveryQueryKeepsEveryField) {
 TEST(ReadCodec, ResultKeepsEveryField) {
   RandomReads random(2);
   for (int round = 0; round < 200; ++round) {
-    QueryResult sent = random.Result();
-    if (random.Flag()) sent.step_rows = {random.Text(), random.Text()};
-    const QueryResult back = DecodeAnswerTo(kTwoQueuesQuery, EncodeQueryReply(sent));
+    const QueryResult sent = random.Result();
+    const QueryResult back =
+        DecodeAnswerTo(kTwoQueuesQuery, EncodeQueryReply(kTwoQueuesQuery, sent));
     ASSERT_TRUE(ReadTie(back) == ReadTie(sent)) << back.status;
     ASSERT_TRUE(AreTiedAlike(back.jobs, sent.jobs));
     for (size_t i = 0; i < 2; ++i) {
@@ -289,10 +288,11 @@ TEST(ReadCodec, BytesAreAsDocumented) {
   EXPECT_EQ(hex(EncodeReadRequest(Query(StandbyBarrierQuery()))), "10010f00");
   EXPECT_EQ(hex(EncodeReadRequest(AddWaits{.session = {ReplicaId(2), 5}})), "1201020500");
   EXPECT_EQ(hex(EncodeReadRequest(CancelWaits{{ReplicaId(2), 5}, {WaitId(3)}})), "130102050103");
-  EXPECT_EQ(hex(EncodeQueryReply(FailedQuery(absl::UnavailableError("no")))), "0e026e6f");
+  EXPECT_EQ(hex(EncodeQueryReply(TotalsQuery(), FailedQuery(absl::UnavailableError("no")))),
+            "0e026e6f");
   EXPECT_EQ(DecodeAnswerTo(TotalsQuery(), "\x0e\x02no").status, absl::UnavailableError("no"));
   // Other nodes read these, so a change of the layout needs a new version.
-  EXPECT_EQ(hex(EncodeQueryReply(QueryResult())),
+  EXPECT_EQ(hex(EncodeQueryReply(TotalsQuery(), QueryResult())),
             std::string(62, '0') + "c801" + std::string(24, '0'));
 }
 
@@ -317,14 +317,14 @@ TEST(ReadCodec, RequestsOutOfRangeAreRefused) {
 }
 
 TEST(ReadCodec, CutExtendedAndMisshapenResultsAreRefused) {
-  const std::string bytes = EncodeQueryReply(RandomReads(3).Result());
+  const std::string bytes = EncodeQueryReply(kTwoQueuesQuery, RandomReads(3).Result());
   for (size_t size = 0; size < bytes.size(); ++size) {
     ASSERT_TRUE(absl::IsUnknown(DecodeAnswerTo(kTwoQueuesQuery, bytes.substr(0, size)).status));
   }
   EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(kTwoQueuesQuery, bytes + '\0').status));
-  EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(TotalsQuery(), bytes).status));
+  EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(QueueQuery(), bytes).status));
   for (const Query& query : {Query(JobQuery()), Query(JobKeyQuery()), Query(StepListQuery())}) {
-    EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(query, EncodeQueryReply(QueryResult())).status));
+    EXPECT_TRUE(absl::IsUnknown(DecodeAnswerTo(query, EncodeQueryReply(query, {})).status));
   }
 }
 
@@ -333,7 +333,8 @@ TEST(ReadCodec, PageOfStepsIsEmptyExactlyAtTheEnd) {
   QueryResult result;
   result.jobs.emplace_back().job.kin.steps = 2;
   const auto is_accepted = [&result](uint32_t first) {
-    return DecodeAnswerTo(StepListQuery{.first = first}, EncodeQueryReply(result)).status.ok();
+    const StepListQuery query = {.first = first};
+    return DecodeAnswerTo(query, EncodeQueryReply(query, result)).status.ok();
   };
   EXPECT_FALSE(is_accepted(1));
   EXPECT_TRUE(is_accepted(2));

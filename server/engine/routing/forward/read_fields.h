@@ -3,6 +3,9 @@
 // One function serves the writer and the reader. It names the members in a structured binding, so
 // it stops compiling when the struct gets another one. Then see FORMAT.md, "Changing it". Members
 // that only the router uses do not travel.
+//
+// The structs of engine/queries/ have that function as a static member. Besides the call, `io` has
+// Require, RequirePageLimit, FlagPair, Continues and Assign (read_codec.cc).
 
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
@@ -33,132 +36,19 @@ namespace holdfast::read_fields {
 template <class Value, class Struct>
 concept Is = std::is_same_v<std::remove_const_t<Value>, Struct>;
 
-inline bool IsPageLimit(uint32_t limit) { return limit >= 1 && limit <= kReadItemsMax; }
-
 template <class Value>
 inline constexpr bool kIsRead = !std::is_const_v<std::remove_reference_t<Value>>;
 
-// Two flags in the place of the first. The second is of a later level, and an older node rejects
-// it.
-template <class Flag, class Later>
-void FlagPair(auto& io, Flag& first, Later& later) {
-  auto both = static_cast<uint8_t>((first ? 1 : 0) | (later ? 2 : 0));
-  io(both);
-  io.Require(both <= 3);
-  if constexpr (kIsRead<Flag>) {
-    first = (both & 1) != 0;
-    later = (both & 2) != 0;
-  }
-}
-
-// --- Queries.
-
-void Fields(auto& io, Is<JobQuery> auto& value) {
-  auto& [job, stale, failures_max, with_finished, with_note, with_payload, with_outbox_entry] =
-      value;
-  io(job, stale, failures_max, with_finished, with_note);
-  FlagPair(io, with_payload, with_outbox_entry);
-}
-
-void Fields(auto& io, Is<JobKeyQuery> auto& value) {
-  auto& [queue, dedup_key, stale, failures_max, with_finished, with_note, with_payload] = value;
-  io(queue, dedup_key, stale, failures_max, with_finished, with_note, with_payload);
-  io.Require(!dedup_key.empty() && dedup_key.size() <= kDedupKeyBytesMax);
-}
-
-void Fields(auto& io, Is<StepListQuery> auto& value) {
-  auto& [job, first, stale, with_outbox_entry] = value;
-  io(job, first, stale, with_outbox_entry);
-}
-
-// The transport names the shard.
-void Fields(auto& io, Is<StandbyBarrierQuery> auto& value) {
-  auto& [shard, is_urgent] = value;
-  io(is_urgent);
-}
+// --- Keys.
 
 void Fields(auto& io, Is<SetKey> auto& value) {
   auto& [key, id] = value;
   io(key, id);
 }
 
-void Fields(auto& io, Is<JobListQuery> auto& value) {
-  auto& [queue, state, after, limit, payload_bytes_max, stale, failures_max, order, group, in_turn,
-         finished, with_notes] = value;
-  io(queue, state, after, limit, payload_bytes_max, stale, failures_max, order, group, in_turn,
-     finished, with_notes);
-  io.Require(IsPageLimit(limit) && (!finished || (state == kHiddenState && group.empty())));
-}
-
-void Fields(auto& io, Is<QueueQuery> auto& value) {
-  auto& [queue, stale] = value;
-  io(queue, stale);
-}
-
-void Fields(auto& io, Is<QueueListQuery> auto& value) {
-  auto& [after, prefix, limit, stale, partial] = value;
-  io(after, prefix, limit, stale);
-  io.Require(IsPageLimit(limit));
-}
-
-void Fields(auto& io, Is<TotalsQuery> auto& value) {
-  auto& [stale] = value;
-  io(stale);
-}
-
-void Fields(auto&, Is<ReplicasQuery> auto&) { static_assert(std::is_empty_v<ReplicasQuery>); }
-
-void Fields(auto& io, Is<ClusterRecordQuery> auto& value) {
-  auto& [stale] = value;
-  io(stale);
-}
-
-void Fields(auto& io, Is<CatalogQuery> auto& value) {
-  auto& [prefix, after, limit, stale, shard] = value;
-  io(prefix, after, limit, stale);
-  io.Require(limit == 0 || IsPageLimit(limit));
-}
-
-void Fields(auto& io, Is<ScheduleQuery> auto& value) {
-  auto& [queue, name, stale] = value;
-  io(queue, name, stale);
-}
-
 void Fields(auto& io, Is<ScheduleKey> auto& value) {
   auto& [queue, name] = value;
   io(queue, name);
-}
-
-void Fields(auto& io, Is<ScheduleListQuery> auto& value) {
-  auto& [queue, after, limit, stale, partial] = value;
-  io(queue, after, limit, stale);
-  io.Require(IsPageLimit(limit));
-}
-
-void Fields(auto& io, Is<GroupListQuery> auto& value) {
-  auto& [queue, name, prefix, after, only_waiting, limit, stale, only_overridden, order] = value;
-  io(queue, name, prefix, after);
-  FlagPair(io, only_waiting, only_overridden);
-  io(limit);
-  auto own_order = static_cast<uint8_t>(order);
-  bool has_order = own_order != 0;
-  FlagPair(io, stale, has_order);
-  if (has_order) io(own_order);
-  io.Require(IsPageLimit(limit) && has_order == (own_order != 0) &&
-             own_order <= static_cast<uint8_t>(GroupOrder::kAge));
-  if constexpr (kIsRead<decltype(value)>) order = static_cast<GroupOrder>(own_order);
-}
-
-void Fields(auto& io, Is<BatchListQuery> auto& value) {
-  auto& [queue, name, after_queue, after_name, only_running, limit, stale, partial] = value;
-  io(queue, name, after_queue, after_name, only_running, limit, stale);
-  io.Require(IsPageLimit(limit));
-}
-
-void Fields(auto& io, Is<LaneListQuery> auto& value) {
-  auto& [source, limit, stale] = value;
-  io(source, limit, stale);
-  io.Require(IsPageLimit(limit));
 }
 
 // --- Jobs.
@@ -204,7 +94,7 @@ void Fields(auto& io, Is<Job> auto& value) {
                         (defers_letter ? kDefersLetter : 0) | (has_arrived ? kHasArrived : 0);
   bool has_flow = flow_marks != 0;
   io(id, queue, state, reason);
-  FlagPair(io, is_last_try, has_flow);
+  io.FlagPair(is_last_try, has_flow);
   if (has_flow) io(flow_marks);
   io.Require(has_flow == (flow_marks != 0) && flow_marks < 2 * kHasArrived);
   io(scope, priority, epoch, losses, due, created, expires, lease, delay, token, attempts, failures,
@@ -256,12 +146,6 @@ void Fields(auto& io, Is<JobNote> auto& value) {
   io.Require(millionths <= kNoFraction);
 }
 
-void Fields(auto& io, Is<JobView> auto& value) {
-  auto& [job, queue, payload, failures, group, batch, note, keeps_record] = value;
-  io(job, queue, payload, failures, group, batch, note, keeps_record);
-  io.Require(failures.size() <= kFailureSlots);
-}
-
 // --- Queues.
 
 void Fields(auto& io, Is<RetryPolicy> auto& value) {
@@ -304,7 +188,7 @@ void Fields(auto& io, Is<HistoryTotals> auto& value) {
 void Fields(auto& io, Is<QueueFlow> auto& value) {
   auto& [total_expired, waiting_letters, oversized_bytes, fence, suspended, timed, set_aside,
          total_unread_messages, pending, pending_check] = value;
-  // No count reaches this bit, and it is set only from level 8 on.
+  // No count reaches this bit.
   constexpr uint64_t kHasWaitCounts = uint64_t{1} << 63;
   uint64_t marked = suspended | (value.has_wait_counts() ? kHasWaitCounts : 0);
   io(total_expired, waiting_letters, oversized_bytes, fence, marked);
@@ -327,7 +211,6 @@ void Fields(auto& io, Is<QueueRecord> auto& value) {
          total_deleted, total_timeouts, total_pauses, total_failed, total_buried, held_until,
          bucket, schedule_bytes, paused_since, pause_reason, groups, lane, push, finished, changed,
          keys_from, flow, retiming] = value;
-  // The last two are of level 7, and an older node rejects them.
   auto flags = static_cast<uint8_t>((has_options ? 1 : 0) | (HasFlow(value) ? 2 : 0) |
                                     (retiming.empty() ? 0 : 4));
   io(id, name, options, flags);
@@ -354,11 +237,6 @@ void Fields(auto& io, Is<ShardTotals> auto& value) {
      requests, sessions, entries, entry_bytes, outbox_traffic, running_batches, finished_jobs);
 }
 
-void Fields(auto& io, Is<ReplicaView> auto& value) {
-  auto& [shard, leading, applied, state_hash] = value;
-  io(shard, leading, applied, state_hash);
-}
-
 void Fields(auto& io, Is<ClusterRecordRow> auto& value) {
   auto& [version, record] = value;
   io(version, record);
@@ -367,16 +245,6 @@ void Fields(auto& io, Is<ClusterRecordRow> auto& value) {
 void Fields(auto& io, Is<ScheduleRow> auto& value) {
   auto& [version, spec, next, shift, last_tick, last_job, runs, missed, skipped] = value;
   io(version, spec, next, shift, last_tick, last_job, runs, missed, skipped);
-}
-
-void Fields(auto& io, Is<ScheduleView> auto& value) {
-  auto& [key, row] = value;
-  io(key, row);
-}
-
-void Fields(auto& io, Is<CatalogEntry> auto& value) {
-  auto& [key, version, text] = value;
-  io(key, version, text);
 }
 
 void Fields(auto& io, Is<RateLimit> auto& value) {
@@ -388,21 +256,10 @@ void Fields(auto& io, Is<GroupOverrides> auto& value) {
   auto& [max_reserved, max_rate, paused, paused_since, max_jobs] = value;
   bool has_max_jobs = max_jobs.has_value();
   io(max_reserved, max_rate);
-  FlagPair(io, paused, has_max_jobs);
+  io.FlagPair(paused, has_max_jobs);
   io(paused_since);
   if (has_max_jobs) io(max_jobs);
   io.Require(has_max_jobs == max_jobs.has_value());
-}
-void Fields(auto& io, Is<JobGroupView> auto& value) {
-  auto& [name, counts, wait, wait_end, holding_job, next_job, next_created, overrides] = value;
-  constexpr uint8_t kHasOverrides = 64;
-  auto kind =
-      static_cast<uint8_t>(static_cast<int>(wait) | (overrides.fields() == 0 ? 0 : kHasOverrides));
-  io(name, counts, kind, wait_end, holding_job, next_job, next_created);
-  const auto own_kind = static_cast<uint8_t>(kind & ~kHasOverrides);
-  if (kind != own_kind) io(overrides);
-  io.Require(own_kind < kGroupWaits && (overrides.fields() == 0) == (kind == own_kind));
-  if constexpr (kIsRead<decltype(value)>) wait = static_cast<GroupWait>(own_kind);
 }
 
 void Fields(auto& io, Is<BatchCounts> auto& value) {
@@ -415,17 +272,13 @@ void Fields(auto& io, Is<BatchRow> auto& value) {
          on_end, is_strict, failed_members, stopping, is_strict_by_default] = value;
   std::conditional_t<kIsRead<decltype(value)>, bool, const bool> has_ties = value.has_ties();
   io(queue, name, state);
-  FlagPair(io, cancel_requested, has_ties);
+  io.FlagPair(cancel_requested, has_ties);
   io(counts, arriving, created, ended, keep, on_success, on_end);
   if (has_ties) {
-    FlagPair(io, is_strict, is_strict_by_default);
+    io.FlagPair(is_strict, is_strict_by_default);
     io(failed_members, stopping);
   }
   io.Require(has_ties == value.has_ties());
-}
-void Fields(auto& io, Is<LaneView> auto& value) {
-  auto& [target, source, entries, bytes, state, waited] = value;
-  io(target, source, entries, bytes, state, waited);
 }
 
 template <class Part, class Value>
@@ -433,9 +286,9 @@ std::conditional_t<kIsRead<Value>, Part, const Part>& PartOf(Value& value) {
   return value;
 }
 
-// The status is in the head of the reply.
+// The layout that the replies to all queries share. A query's OwnParts follow it, so it takes no
+// further part. The status is in the head of the reply.
 void Fields(auto& io, Is<QueryResult> auto& value) {
-  []<class... Parts>(const ResultWith<Parts...>&) { static_assert(sizeof...(Parts) == 16); }(value);
   auto& [status, code, now] = PartOf<QueryStatus>(value);
   auto& [more] = PartOf<PagePart>(value);
   auto& [jobs] = PartOf<JobsPart>(value);
@@ -453,16 +306,11 @@ void Fields(auto& io, Is<QueryResult> auto& value) {
   io(code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
      defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
      last_group, batches, lanes, last_departure);
-  // Only the answer to a query of level 7 has them.
-  auto& [step_rows] = PartOf<StepsPart>(value);
-  if (!io.Continues(!step_rows.empty())) return;
-  io(step_rows);
-  io.Require(!step_rows.empty());
 }
 
 // --- Prospects.
 
-// A slot travels in the place of a session, which an older node ignores if there is a digest.
+// A slot travels in the place of a session. A digest beside it tells the two apart.
 void Fields(auto& io, Is<RequestIdentity> auto& value) {
   auto& [session, sequence, floor, digest_high, digest_low, lifetime, slot] = value;
   if (value.in_slot()) {
@@ -499,7 +347,7 @@ void Fields(auto& io, Is<Offer> auto& value) {
 void Fields(auto& io, Is<Prospect> auto& value) {
   auto& [offer, remembers, takes_turns, set_aside] = value;
   io(offer);
-  FlagPair(io, remembers, takes_turns);
+  io.FlagPair(remembers, takes_turns);
   if (!io.Continues(set_aside != 0)) return;
   io(set_aside);
   io.Require(set_aside != 0 && set_aside <= kItemsPerCommandMax);

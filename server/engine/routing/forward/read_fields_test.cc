@@ -47,10 +47,10 @@ QueryResult ResultFromWire(const std::string& bytes) {
 
 TEST(ReadFields, ResultOfLevel6KeepsItsBytes) {
   QueryResult result = ResultOfLevel6();
-  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(result)), kResultOfLevel6Hex);
+  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(QueueListQuery(), result)), kResultOfLevel6Hex);
   // A flow that has gone back to 0 is not sent.
   result.queues[0].flow.Mutable() = {};
-  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(result)), kResultOfLevel6Hex);
+  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(QueueListQuery(), result)), kResultOfLevel6Hex);
 
   const QueryResult back = ResultFromWire(absl::HexStringToBytes(kResultOfLevel6Hex));
   ASSERT_TRUE(back.status.ok()) << back.status;
@@ -90,7 +90,7 @@ TEST(ReadFields, EachPartOfAResultKeepsItsPlace) {
       "000000000000000000000000000000000000000000010203000000000000000400000000000000000000010500"
       "0600070172080000c80100090a0b01017101730c000000000000000001016b0d01760e0101670000000000ffff"
       "ffffffffffffff0100000001680100016200000000000000000080c0ddeec1020000010174000000000000000f";
-  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(result)), hex);
+  EXPECT_EQ(absl::BytesToHexString(EncodeQueryReply(QueueListQuery(), result)), hex);
 }
 
 TEST(ReadFields, EachLaterFieldRoundTripsAlone) {
@@ -115,7 +115,6 @@ TEST(ReadFields, EachLaterFieldRoundTripsAlone) {
       [](QueryResult& r) { r.jobs[0].job.travel = Travel::kEnding; },
       [](QueryResult& r) { r.jobs[0].job.ending = Ending::kFailed; },
       [](QueryResult& r) { r.queues[0].flow.Mutable().suspended = 1; },
-      [](QueryResult& r) { r.step_rows = {"row"}; },
       [](QueryResult& r) { r.batches[0].is_strict = true; },
       [](QueryResult& r) { r.batches[0].failed_members = 1; },
       [](QueryResult& r) { r.batches[0].stopping = 1; },
@@ -130,14 +129,25 @@ TEST(ReadFields, EachLaterFieldRoundTripsAlone) {
     SCOPED_TRACE(number++);
     QueryResult sent = ResultOfLevel6();
     change(sent);
-    const QueryResult back = ResultFromWire(EncodeQueryReply(sent));
+    const QueryResult back = ResultFromWire(EncodeQueryReply(QueueListQuery(), sent));
     ASSERT_TRUE(back.status.ok()) << back.status;
     EXPECT_TRUE(Same(back.jobs.at(0).job, sent.jobs[0].job));
     EXPECT_TRUE(back.jobs[0].note == sent.jobs[0].note);
     EXPECT_TRUE(Same(back.queues.at(0), sent.queues[0]));
     EXPECT_TRUE(back.batches == sent.batches);
-    EXPECT_EQ(back.step_rows, sent.step_rows);
   }
+}
+
+TEST(ReadFields, StepRowsFollowTheSharedLayout) {
+  QueryResult sent;
+  sent.jobs.emplace_back().job.kin.steps = 2;
+  const std::string shared = EncodeQueryReply(StepListQuery(), sent);
+  EXPECT_EQ(shared, EncodeQueryReply(JobQuery(), sent));
+  sent.step_rows = {"a", "bc"};
+  const auto bytes = std::make_shared<const std::string>(EncodeQueryReply(StepListQuery(), sent));
+  EXPECT_EQ(*bytes, shared + absl::HexStringToBytes("020161026263"));
+  EXPECT_EQ(DecodeQueryReply(StepListQuery(), bytes).step_rows, sent.step_rows);
+  EXPECT_TRUE(absl::IsUnknown(DecodeQueryReply(JobQuery(), bytes).status));
 }
 
 TEST(ReadFields, ProspectHasItsTurnsBesideAFlagOfLevel6) {

@@ -1,6 +1,5 @@
 #include "server/engine/routing/forward/read_server.h"
 
-#include <algorithm>
 #include <variant>
 
 #include "absl/status/status.h"
@@ -50,16 +49,17 @@ bool ReadServer::IsComplete() const {
 }
 
 void ReadServer::Answer(Query query, Reply reply) {
-  const bool stale = std::visit([](const auto& asked) { return asked.stale; }, query);
+  const bool stale = TraitsOfQuery(query).stale;
   if (!stale && !shard_->leading()) return RefuseRead(kReadNeedsLeader, std::move(reply));
   if (!IsComplete()) return RefuseRead(kReadNeedsCopy, std::move(reply));
-  if (auto* list = std::get_if<JobListQuery>(&query)) {
-    list->payload_bytes_max = std::min(list->payload_bytes_max, kPagePayloadBytesMax);
-  }
-  shard_->queries()->AskUnlessVacant(std::move(query),
-                                     [reply = std::move(reply)](const QueryResult& result) mutable {
-                                       SendReadReply(EncodeQueryReply(result), std::move(reply));
-                                     });
+  const auto limit = [](auto& asked) {
+    if constexpr (requires { asked.LimitForPeer(); }) asked.LimitForPeer();
+  };
+  std::visit(limit, query);
+  QueryDone done = [query, reply = std::move(reply)](const QueryResult& result) mutable {
+    SendReadReply(EncodeQueryReply(query, result), std::move(reply));
+  };
+  shard_->queries()->AskUnlessVacant(std::move(query), std::move(done));
 }
 
 // Without the barrier, a deposed leader could deny a job or a request id that the asker knows of.

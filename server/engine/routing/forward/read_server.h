@@ -26,8 +26,6 @@ namespace holdfast {
 
 class ReadServer {
  public:
-  // Lowers JobListQuery::payload_bytes_max.
-  static constexpr uint64_t kPagePayloadBytesMax = 32 << 20;
   // A larger answer becomes RESOURCE_EXHAUSTED. The transport would close its stream at 256 MiB.
   static constexpr size_t kReplyBytesMax = 128 << 20;
 

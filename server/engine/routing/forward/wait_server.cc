@@ -105,7 +105,7 @@ void WaitServer::OnAnswer(const WaitSession& name, WaitId id, const QueryResult&
     session->is_broken = true;
     return FlushSoon(name, session);
   }
-  std::string answer = EncodeQueryReply(result);
+  std::string answer = EncodeQueryReply(JobQuery(), result);
   if (session->news_bytes >= kNewsBytesMax && answer.size() > kSmallWaitAnswerBytes) {
     return AddNews(name, session, {.id = id, .kind = WaitNews::Kind::kAgain});
   }
