@@ -163,6 +163,10 @@ LONG_TESTS = {
         "//tests/api/proxy:proxies_test",
     ],
     "node-library": ["//tests/clients:node_test"],
+    "old-data": [
+        "//tests/data:raise_features_test",
+        "//tests/data:raise_test",
+    ],
     "packages": [
         "//tests/clients:server_packages_test",
         "//tests/compat/package:formats_test",
