@@ -12,7 +12,7 @@ import sys
 import textwrap
 from collections.abc import Mapping
 
-from tools.options import aio, job_fields_cpp, job_options, limits, new_fields, rules, warning_table
+from tools.options import aio, job_fields_cpp, job_options, limits, rules, warning_table
 from tools.options.job_fields import read_job_fields
 from tools.options.table import (
     DAY_US,
@@ -292,7 +292,6 @@ def main() -> int:
             pathlib.Path("console/web/lib/option_table.js"): console_module(options),
             **job_fields_cpp.outputs(fields),
             **job_options.outputs(fields),
-            **new_fields.outputs(fields, options),
             **limits.outputs(),
             **rules.outputs(),
             **warning_table.outputs(),

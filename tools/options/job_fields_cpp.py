@@ -21,8 +21,6 @@ REGIONS: list[tuple[pathlib.Path, str, Region]] = []
 SIMPLE = "duration count flag text"
 # The rules of these fields were written before the table, in the machine's files and its tests.
 FIRST_FIELDS = "priority delay lease ttl dedup_key dedup_window buried group keep_finished"
-# The command line recognizes older nodes by their version, and later ones by reflection.
-LAST_LEVEL_WITH_A_VERSION = 6
 # By kind: whether the field is set in the message `job`, and in the machine's struct `spec`.
 IN_MESSAGE = {"duration": "job.has_{n}()", "count": "job.{n}() != 0", "flag": "job.{n}()",
               "text": "!job.{n}().empty()", "envelope": "job.has_{n}()",
@@ -198,23 +196,6 @@ def line_keys(fields: Fields) -> list[str]:
                     "job->set_{n}(count);\n" + end,
         flag=key + '{{\nif (!value.is_boolean()) return KeyMustBe(key, "true or false");\n'
                    "job->set_{n}(value.get<bool>());\n" + end)
-
-
-def newest_first(fields: Fields) -> Fields:
-    return [field for field in reversed(flagged(fields)) if field.level > LAST_LEVEL_WITH_A_VERSION]
-
-
-@region("cli/flags/node_checks.cc", "newer options")
-def newer_options(fields: Fields) -> list[str]:
-    return [f'if ({fill(field, IN_MESSAGE)}) return "{field.flag}";'
-            for field in newest_first(fields)]
-
-
-@region("cli/flags/node_checks.cc", "node checks")
-def node_checks(fields: Fields) -> list[str]:
-    return [f'if (feature == "{field.flag}") {{\n'
-            f'return CheckNodeKnowsField("holdfast.v1.JobSpec.{field.name}", feature, client);\n}}'
-            for field in newest_first(fields)]
 
 
 def library_options(fields: Fields) -> Fields:
