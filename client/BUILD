@@ -7,6 +7,7 @@ holdfast_package(
     test_deps = [
         "//base/testing",
         "//base/testing:wall_clock",
+        "//client/testing",
     ],
     unit = "daemon",
     deps = [

@@ -13,6 +13,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "client/duration.h"
+#include "client/testing/fake_admin.h"
 #include "google/protobuf/descriptor.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
@@ -96,7 +97,7 @@ class ClientTest : public ::testing::Test {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-    builder.RegisterService(&recorder_);
+    builder.RegisterService(&recorder_).RegisterService(&admin_);
     server_ = builder.BuildAndStart();
     client_ =
         std::make_unique<Client>(Client::Options{.endpoint = absl::StrCat("127.0.0.1:", port)});
@@ -106,6 +107,7 @@ class ClientTest : public ::testing::Test {
   }
 
   Recorder recorder_;
+  FakeAdmin admin_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<Client> client_;
   v1::EnqueueRequest request_;
@@ -211,27 +213,6 @@ TEST_F(ClientTest, HandleKeepsItsLeaseUntilItsFollowUpsAreAccepted) {
       absl::IsInvalidArgument(job.Settle(Verdict::Done().Then("a", "x", {.group = "\xff"}))));
   EXPECT_EQ(job.Settle(Verdict::Done().Then("a", "x")), absl::OkStatus());
   EXPECT_TRUE(absl::IsFailedPrecondition(job.Delete()));
-}
-
-// Has no method but GetNodeInfo.
-class OldAdmin final : public v1::Admin::Service {
-  grpc::Status GetNodeInfo(grpc::ServerContext*, const v1::GetNodeInfoRequest*,
-                           v1::NodeInfo*) override {
-    return grpc::Status::OK;
-  }
-};
-
-TEST_F(ClientTest, BelievesABareUnimplementedOnlyFromANodeAndForANewerMethod) {
-  OldAdmin admin;
-  grpc::ServerBuilder builder;
-  int port = 0;
-  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-  const auto server = builder.RegisterService(&admin).BuildAndStart();
-  Client old({.endpoint = absl::StrCat("127.0.0.1:", port), .timeout = absl::Seconds(3)});
-  EXPECT_TRUE(absl::IsUnimplemented(old.RerunJob(1).status()));
-  EXPECT_TRUE(IsForeign(old.GetJob(1).status()));
-  Client other({.endpoint = client_->options().endpoint, .timeout = absl::Seconds(3)});
-  EXPECT_TRUE(IsForeign(other.RerunJob(1).status()));
 }
 
 class HintingAdmin final : public v1::Admin::Service {

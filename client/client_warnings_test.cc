@@ -18,6 +18,7 @@
 #include "base/warnings/warning_table.h"
 #include "client/client.h"
 #include "client/handler_warnings.h"
+#include "client/testing/fake_admin.h"
 #include "client/worker.h"
 #include "gtest/gtest.h"
 
@@ -38,23 +39,10 @@ void AddTestWarning(const std::string& code, const std::string& queue,
   warning->set_message("Text.");
 }
 
-class VersionService final : public v1::Admin::Service {
- public:
-  explicit VersionService(const char* version) : version_(version) {}
-  grpc::Status GetNodeInfo(grpc::ServerContext*, const v1::GetNodeInfoRequest*,
-                           v1::NodeInfo* info) override {
-    info->set_version(version_);
-    return grpc::Status::OK;
-  }
-
- private:
-  const char* const version_;
-};
-
 // Warns of every update. Each Work stream gets one job, and ends when that is settled.
 class WarningNode final : public v1::Holdfast::Service {
  public:
-  explicit WarningNode(const char* version = "0.4.0") : admin_(version) {
+  WarningNode() {
     grpc::ServerBuilder builder;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
     server_ = builder.RegisterService(this).RegisterService(&admin_).BuildAndStart();
@@ -126,7 +114,7 @@ class WarningNode final : public v1::Holdfast::Service {
   mutable absl::Mutex mutex_;
   std::vector<std::string> headers_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> accept_headers_ ABSL_GUARDED_BY(mutex_);
-  VersionService admin_;
+  FakeAdmin admin_;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -214,30 +202,6 @@ TEST(ClientWarnings, CallAsksForRejectionsOnlyInErrorModeAndReturnsAPlainQueue) 
   for (const char* const code : {"job_without_group", "follow_up_dropped", "zero_is_unlimited"}) {
     EXPECT_FALSE(absl::StrContains(headers.at(1), code)) << code;
   }
-}
-
-TEST(ClientWarnings, RetroactiveTtlIsNotSentToANodeThatWouldIgnoreIt) {
-  const auto update = [](const char* version, const v1::UpdateQueueRequest& request) {
-    WarningNode node(version);
-    Client client(node.Connection(WarningMode::kWarn));
-    const absl::Status status = client.Call(&v1::Holdfast::Stub::UpdateQueue, request).status();
-    EXPECT_EQ(node.headers().empty(), !status.ok());
-    return status.code();
-  };
-  v1::UpdateQueueRequest request;
-  EXPECT_EQ(update("0.3.0", request), absl::StatusCode::kOk);
-  request.set_retroactive_ttl(true);
-  EXPECT_EQ(update("0.3.0", request), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(update("0.30.0", request), absl::StatusCode::kOk);
-}
-
-TEST(ClientWarnings, KickOfAStepIsNotSentToANodeThatWouldIgnoreIt) {
-  WarningNode node("0.3.0");
-  Client client(node.Connection(WarningMode::kWarn));
-  v1::KickJobsRequest request;
-  request.add_steps("charge");
-  EXPECT_EQ(client.Call(&v1::Holdfast::Stub::KickJobs, request).status().message(),
-            "the node's version 0.3.0 does not support a kick of steps; upgrade all nodes first");
 }
 
 TEST(ClientWarnings, WorkerAsksForRejectionsOnlyUntilItHasSubscribed) {

@@ -12,6 +12,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/testing/free_address.h"
 #include "client/client.h"
+#include "client/testing/fake_admin.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
@@ -77,7 +78,7 @@ class DoubtTest : public ::testing::Test {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-    server_ = builder.RegisterService(&node_).BuildAndStart();
+    server_ = builder.RegisterService(&node_).RegisterService(&admin_).BuildAndStart();
     client_ = std::make_unique<Client>(
         Client::Options{.endpoint = absl::StrCat("127.0.0.1:", port), .timeout = absl::Minutes(2)});
   }
@@ -88,6 +89,7 @@ class DoubtTest : public ::testing::Test {
   }
 
   FailingInTurn node_;
+  FakeAdmin admin_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<Client> client_;
 };

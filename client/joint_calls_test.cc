@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
+#include "client/testing/fake_admin.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
@@ -131,7 +132,7 @@ class JointCallsTest : public ::testing::Test {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-    builder.RegisterService(&jobs_);
+    builder.RegisterService(&jobs_).RegisterService(&admin_);
     server_ = builder.BuildAndStart();
     options_ = {.endpoint = absl::StrCat("127.0.0.1:", port), .timeout = absl::Minutes(2)};
     client_ = std::make_unique<Client>(options_);
@@ -175,6 +176,7 @@ class JointCallsTest : public ::testing::Test {
   }
 
   NumberedJobs jobs_;
+  FakeAdmin admin_;
   std::unique_ptr<grpc::Server> server_;
   Client::Options options_;
   std::unique_ptr<Client> client_;

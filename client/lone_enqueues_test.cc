@@ -9,6 +9,7 @@
 #include "base/grpc_deadline.h"
 #include "client/client.h"
 #include "client/status.h"
+#include "client/testing/fake_admin.h"
 #include "google/rpc/error_details.pb.h"
 #include "gtest/gtest.h"
 
@@ -34,7 +35,7 @@ class TwoWayNode final : public v1::Holdfast::Service {
   TwoWayNode() {
     grpc::ServerBuilder builder;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
-    builder.RegisterService(this);
+    builder.RegisterService(this).RegisterService(&admin_);
     server_ = builder.BuildAndStart();
   }
 
@@ -87,6 +88,7 @@ class TwoWayNode final : public v1::Holdfast::Service {
   std::string seen_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> is_full_ = false;
   int port_ = 0;
+  FakeAdmin admin_;
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
+#include "client/testing/fake_admin.h"
 #include "google/rpc/error_details.pb.h"
 #include "gtest/gtest.h"
 
@@ -27,7 +28,7 @@ class DecidingNode final : public v1::Holdfast::Service {
   explicit DecidingNode(Decide decide) : decide_(std::move(decide)) {
     grpc::ServerBuilder builder;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
-    server_ = builder.RegisterService(this).BuildAndStart();
+    server_ = builder.RegisterService(this).RegisterService(&admin_).BuildAndStart();
   }
 
   grpc::Status Enqueue(grpc::ServerContext* context, const v1::EnqueueRequest* request,
@@ -65,6 +66,7 @@ class DecidingNode final : public v1::Holdfast::Service {
   mutable absl::Mutex mutex_;
   std::vector<std::string> ids_ ABSL_GUARDED_BY(mutex_);
   int port_ = 0;
+  FakeAdmin admin_;
   std::unique_ptr<grpc::Server> server_;
 };
 

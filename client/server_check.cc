@@ -45,7 +45,7 @@ grpc::Status ServerCheck::Judge(const v1::NodeInfo& info, uint32_t level) {
   const uint32_t known = std::max(info.feature_level(), kOldestServerLevel);
   level_.store(known);
   if (known >= level) return grpc::Status::OK;
-  return ServerTooOld(absl::StrCat(node, " and a feature level below ", level,
+  return ServerTooOld(absl::StrCat(node, ", and lacks feature level ", level,
                                    ", which this call needs. Upgrade the servers first, then run "
                                    "holdfast cluster upgrade"));
 }

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "client/duration.h"
+#include "client/testing/fake_admin.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
@@ -24,21 +25,6 @@ namespace {
 using Stream = grpc::ServerReaderWriter<v1::WorkResponse, v1::WorkRequest>;
 using Script = std::function<grpc::Status(Stream*)>;
 using OnReport = std::function<grpc::Status(const v1::ReportLeasesRequest&)>;
-
-// Responds to probes after `delay`.
-class ProbedAdmin final : public v1::Admin::Service {
- public:
-  grpc::Status GetNodeInfo(grpc::ServerContext* context, const v1::GetNodeInfoRequest*,
-                           v1::NodeInfo*) override {
-    const MonotonicTime until = MonotonicTime::Now() + delay;
-    while (MonotonicTime::Now() < until && !context->IsCancelled()) {
-      absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(10));
-    }
-    return grpc::Status::OK;
-  }
-
-  absl::Duration delay;
-};
 
 // Runs its script for each Work stream.
 class ScriptedNode final : public v1::Holdfast::Service {
@@ -55,7 +41,7 @@ class ScriptedNode final : public v1::Holdfast::Service {
   ~ScriptedNode() override { server_->Shutdown(); }
 
   const std::string& address() const { return address_; }
-  ProbedAdmin& admin() { return admin_; }
+  FakeAdmin& admin() { return admin_; }
   grpc::Status Work(grpc::ServerContext*, Stream* stream) override { return script_(stream); }
   grpc::Status ReportLeases(grpc::ServerContext*, const v1::ReportLeasesRequest* request,
                             v1::ReportLeasesResponse*) override {
@@ -67,7 +53,7 @@ class ScriptedNode final : public v1::Holdfast::Service {
  private:
   const Script script_;
   const OnReport on_report_;
-  ProbedAdmin admin_;
+  FakeAdmin admin_;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -145,7 +131,7 @@ TEST(Worker, SettlesAtTheNextNodeWhatItHadWhenItsNodeDrained) {
   EXPECT_EQ(worker.counts().done, 1u);
 }
 
-// An older server pushes on: what comes late goes back.
+// A job that was already on its way goes back.
 TEST(Worker, AsksForNoMoreJobsWhenItStops) {
   Worker* running = nullptr;
   bool asked = false;
@@ -314,7 +300,7 @@ TEST(Worker, LeavesANodeThatIgnoresProbesAndReportsAtTheNext) {
     GiveKey(stream, "old");
     return ReadToTheEnd(stream);
   });
-  frozen.admin().delay = absl::Hours(1);
+  frozen.admin().Delay(absl::Hours(1), /*prompt=*/1);
   const auto subscribe = [](Stream* stream) {
     GiveKey(stream, "new");
     return ReadToTheEnd(stream);
@@ -325,7 +311,7 @@ TEST(Worker, LeavesANodeThatIgnoresProbesAndReportsAtTheNext) {
     return grpc::Status::OK;
   });
   ScriptedNode also_frozen(ReadToTheEnd);
-  also_frozen.admin().delay = absl::Hours(1);
+  also_frozen.admin().Delay(absl::Hours(1));
   Client client(
       {.endpoint = frozen.address() + "," + also_frozen.address() + "," + next.address()});
   Worker worker(&client, {.queues = {"q"}, .idle_exit = absl::Minutes(1)},
@@ -344,7 +330,8 @@ TEST(Worker, StaysIfAllNodesRespondSlowlyToProbes) {
   };
   ScriptedNode first(script);
   ScriptedNode second(script);
-  first.admin().delay = second.admin().delay = absl::Seconds(2);
+  first.admin().Delay(absl::Seconds(2), /*prompt=*/1);
+  second.admin().Delay(absl::Seconds(2));
   Client client({.endpoint = first.address() + "," + second.address()});
   Worker worker(&client, {.queues = {"q"}, .idle_exit = absl::Seconds(5)},
                 [](const WorkItem&) { return Verdict::Done(); });
@@ -405,6 +392,24 @@ TEST(Worker, KeepsTheLeaseAndTheSlotWhileTheOutboxIsFull) {
   EXPECT_EQ(worker.counts().done, 1u);
 }
 
+TEST(Worker, ReturnsAJobWhoseFollowUpsNeedAHigherLevel) {
+  v1::Settlement verdict;
+  ScriptedNode node([&](Stream* stream) {
+    stream->Write(Push(1));
+    stream->Write(Refused(NextVerdict(stream), absl::StatusCode::kFailedPrecondition,
+                          "FEATURE_LEVEL_TOO_LOW"));
+    verdict = NextVerdict(stream);
+    stream->Write(Done(verdict));
+    return ReadToTheEnd(stream);
+  });
+  Client client({.endpoint = node.address()});
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 1},
+                [](const WorkItem&) { return Verdict::Done().Then("next", ""); });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(verdict.release_jobs().mode(), v1::RELEASE_MODE_RETURN);
+  EXPECT_GT(FromProto(verdict.release_jobs().delay()), absl::ZeroDuration());
+}
+
 // Rejects every Complete, until the worker asks for a job. Returns what it has said up to then.
 std::string RejectUntilCredit(Stream* stream) {
   std::string heard;
@@ -430,7 +435,6 @@ TEST(Worker, SkipsABlockedQueueOnEachStreamBeforeItAsksForJobs) {
     absl::StrAppend(&heard, "subscribe ", request.subscribe().credits(), ", ");
     v1::WorkResponse first = ++streams == 1 ? Push(1) : v1::WorkResponse();
     for (v1::Job& job : *first.mutable_jobs()) job.set_queue("a");
-    first.mutable_window()->set_skips_queues(true);
     stream->Write(first);
     heard += RejectUntilCredit(stream);
     if (streams == 1) return grpc::Status(grpc::StatusCode::UNAVAILABLE, "Socket closed");

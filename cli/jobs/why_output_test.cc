@@ -75,14 +75,14 @@ TEST(WhyText, RoundsSpansDown) {
   }
 }
 
-TEST(WhyText, EscapesControlCharactersInAFormThatTheShellReads) {
+TEST(WhyText, EscapesControlCharactersAndKeepsTheShellsEscapes) {
   manage::v1::WhyResponse answer = AnswerAboutJob();
   auto* const cause = AddWaitCause("the batch ä\nb is open", &answer);
   cause->set_needs_action(true);
-  cause->set_command("holdfast batch close q 'ä\nb'");
+  cause->set_command("holdfast batch close q $'a\\x0ab'\x1b");
   EXPECT_EQ(WhyText(answer),
             "Job 4182 in mail is ready, but the batch ä\\nb is open.\n"
-            "To go on: holdfast batch close q 'ä'$'\\x0a''b'\n");
+            "To go on: holdfast batch close q $'a\\x0ab'\\x1b\n");
 }
 
 }  // namespace

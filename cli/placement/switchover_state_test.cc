@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "queue/model/feature_level.h"
 #include "server/cluster/status/standby_status.h"
 
 namespace holdfast {
@@ -17,7 +16,6 @@ namespace {
 class SwitchoverStateTest : public ::testing::Test {
  protected:
   SwitchoverStateTest() {
-    view_.set_feature_level(kLevelOfStandbys.value());
     for (uint32_t shard = 0; shard < 2; ++shard) {
       view_.add_shards()->set_shard(shard);
       placement_.add_shards()->set_safety(placement::v1::SAFETY_SAFE);
@@ -60,8 +58,6 @@ TEST_F(SwitchoverStateTest, RefusesWhatWaitingCannotMend) {
   EXPECT_EQ(Refusal(), "node 6 is being removed");
   view_.mutable_shards(0)->add_nodes(1);  // on its way to --replicas all
   EXPECT_TRUE(Refusal().starts_with("a switch-over needs a cluster in which")) << Refusal();
-  view_.set_feature_level(6);
-  EXPECT_TRUE(Refusal().starts_with("a standby needs feature level 7")) << Refusal();
 }
 
 TEST_F(SwitchoverStateTest, ATargetMustBeProtectedOrVote) {

@@ -19,7 +19,6 @@ v1::ClusterView SecuredCluster(uint64_t voters) {
     member->set_disk_id(node);
     member->set_state(v1::MEMBER_STATE_VOTER);
     member->set_connected(true);
-    member->mutable_status()->set_feature_level_max(8);
     member->mutable_status()->set_requires_tls(true);
     member->mutable_status()->set_requires_tokens(true);
   }
@@ -37,8 +36,6 @@ TEST(ClusterCheck, OneOpenOrUnknownNodeFailsTheCheck) {
   EXPECT_EQ(WhyClusterIsOpen(view), "node 3: its HTTP port is open");
   status->set_requires_tls(false);
   EXPECT_THAT(WhyClusterIsOpen(view), HasSubstr("node 3 accepts clients without TLS"));
-  status->set_feature_level_max(7);
-  EXPECT_THAT(WhyClusterIsOpen(view), HasSubstr("node 3 is too old"));
 }
 
 TEST(ClusterCheck, NewestKnownBackupCountsFor26Hours) {

@@ -138,7 +138,9 @@ class Written(Case):
             grpc.StatusCode.UNIMPLEMENTED, "This node has no such method."))
         node = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [
             grpc.method_handlers_generic_handler("holdfast.backup.v1.Backup",
-                                                 {"BeginBackup": begin, "ReadBackup": read})])
+                                                 {"BeginBackup": begin, "ReadBackup": read}),
+            grpc.method_handlers_generic_handler("holdfast.v1.Admin", {
+                "GetNodeInfo": grpc.unary_unary_rpc_method_handler(lambda *_: b"")})])
         address = f"127.0.0.1:{node.add_insecure_port('127.0.0.1:0')}"
         node.start()
         self.addCleanup(node.stop, None)

@@ -8,8 +8,6 @@ filegroup(
     ]) + [
         "//console:sources",
         "//docs:openapi.json",
-        "//tests/data:level5/killed.tar.xz",
-        "//tests/data:level6/killed.tar.xz",
         "//tests/harness:javascript",
     ],
 )

@@ -1,9 +1,7 @@
 // Clicks through the console of a real node, and checks the effects through the API.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { readFileSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { after, afterEach, describe, it } from 'node:test';
 import { DESKTOP, launch, PHONE, Visitor } from './browser.js';
 import { waitUntil } from '../harness/harness.mjs';
@@ -535,42 +533,6 @@ async function deadLettersGoBack() {
   await page.reload();
 }
 
-async function olderLevelIsExplained() {
-  const old = new Server();
-  execFileSync('tar', ['-xf', '../data/level5/killed.tar.xz', '-C', old.folder]);
-  renameSync(join(old.folder, '1'), join(old.folder, 'data'));
-  await old.start();
-  const visitor = await Visitor.arrive(browser, old.url);
-  await old.enqueue('plain', ['x']);
-  await visitor.open('batches');
-  await visitor.sees('Batches need feature level 6');
-  await visitor.open('queue', { queue: 'plain', state: 'finished' });
-  await visitor.sees('History needs feature level 6');
-  await visitor.find('x');
-  await visitor.sees('The search is complete');
-  await visitor.open('queue', { queue: 'plain' });
-  await visitor.click('Edit options');
-  await visitor.fill({ 'Dead letter queue': 'plain.dead' });
-  await visitor.click('Save options');
-  await visitor.sees('cluster upgrade', visitor.page.getByRole('alert'));
-  await visitor.open('queue', { queue: 'plain', tab: 'groups' });
-  await visitor.click('Limit or pause a group');
-  await visitor.fill({ Group: 'acme' });
-  await visitor.click('Continue');
-  await visitor.field('State').selectOption('Paused');
-  await visitor.click('Save group');
-  await visitor.sees('cluster upgrade', visitor.page.locator('dialog').getByRole('alert'));
-  await visitor.open('queue', { queue: 'plain', state: 'ready' });
-  await visitor.click('Move all ready');
-  await visitor.sees('Below feature level 6, a move copies');
-  await visitor.fill({ 'Target queue': 'plain.parked' });
-  await visitor.confirm('Move 1 job of plain');
-  await visitor.sees(/Task done.*began below feature level 6/);
-  assert.deepEqual(visitor.errors, []);
-  await visitor.page.close();
-  await old.kill();
-}
-
 async function markupStaysTextOnAPhone() {
   const queue = 'w'.repeat(200);
   const mark = (/** @type {string} */ field) => `${field}${MARKUP}`;
@@ -756,7 +718,6 @@ describe('the console', () => {
   it('keeps lists and actions to one group, whatever its name', actionsKeepToTheirGroup);
   it('shows the progress of batches, and cancels one', batchesShowProgressAndCancel);
   it('sends dead letters back, and says why the task waits', deadLettersGoBack);
-  it('explains what a cluster below level 6 lacks', olderLevelIsExplained);
   it('shows markup as text, and fits a phone, in every view', markupStaysTextOnAPhone);
   it('remembers the theme and the form of times', settingsSurviveAReload);
   it('logs in with a token, and shows refusals', loginAndPermissions);

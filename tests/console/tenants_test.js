@@ -1,9 +1,6 @@
 // Edits, groups in all queues and the list of workflows, where they fail or show only a part.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { renameSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, afterEach, describe, it } from 'node:test';
 import { launch, Visitor } from './browser.js';
 import { Server } from './server.js';
@@ -155,7 +152,6 @@ async function backlogIsSummedOverQueues() {
   await user.sees('sum-two', first);
   await user.sees(/^6$/, first);
   assert.equal(await first.getByRole('button').count(), 0);
-  assert.equal(await page.getByText('too old').count(), 0);
   await user.click('See each queue');
   await user.sees('6 jobs in 2 queues');
 }
@@ -217,49 +213,18 @@ async function partialListsSaySo() {
 }
 
 async function olderNodeIsExplained() {
-  await server.enqueue('old', ['x'], { group: 'acme' });
-  const { id } = await server.reserve('old');
   await page.route('**/ListWorkflows', (route) =>
     route.fulfill({ status: 404, json: { message: 'There is no such method.' } }),
   );
-  await page.route(/\/(Peek|ListGroups)$/, (route) => {
-    const request = route.request().postDataJSON();
-    const name = ['with_log', 'order', 'allow_partial'].find((each) => each in request);
-    const json = { message: `request: has no field '${name}'.` };
-    return name ? route.fulfill({ status: 400, json }) : route.fallback();
-  });
+  await page.route('**/ListGroups', (route) =>
+    route.fulfill({ status: 400, json: { message: "request: has no field 'order'." } }),
+  );
   for (const view of ['workflows', 'groups']) {
     await user.open(view);
     await user.sees('A node is too old');
   }
   await user.find('acme');
   await user.sees(/Could not search the groups.*too old/);
-  await user.open('queue', { queue: 'old', tab: 'groups' });
-  await user.sees(/^1 group$/);
-  await user.open('job', { id });
-  await user.sees('older than 0.4.0');
-}
-
-/** @param {import('node:test').TestContext} test */
-async function olderLevelIsExplained(test) {
-  const old = new Server();
-  test.after(() => old.kill());
-  execFileSync('tar', ['-xf', '../data/level6/killed.tar.xz', '-C', old.folder]);
-  renameSync(join(old.folder, '1'), join(old.folder, 'data'));
-  await old.start();
-  const visitor = await Visitor.arrive(browser, old.url);
-  const [id] = await old.fail('plain', ['x'], FAILURE, { group: 'acme' });
-  await visitor.open('workflows');
-  await visitor.sees('Workflows need feature level 7');
-  await visitor.open('job', { id });
-  await visitor.click('Edit and retry');
-  await visitor.sees('Editing a job needs feature level 8');
-  await visitor.open('group', { name: 'acme' });
-  await visitor.click('Pause in all queues');
-  await visitor.confirm(/^Pause in/);
-  await visitor.sees(/Not changed in .*plain.*cluster upgrade/);
-  assert.deepEqual(visitor.errors, []);
-  await visitor.page.close();
 }
 
 async function pauseNamesEachOutcome() {
@@ -311,6 +276,5 @@ describe('the console with tenants and edits', () => {
   it("limits each group's backlog, and overrides the limit", backlogOfAGroupIsLimited);
   it('says when a list shows only a part', partialListsSaySo);
   it('explains what an older node lacks', olderNodeIsExplained);
-  it('explains what an older level lacks', olderLevelIsExplained);
   it('names the queues in which a pause worked, failed or is in doubt', pauseNamesEachOutcome);
 });

@@ -15,6 +15,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "groups_test",
     "habits_test",
     "keys_test",
+    "old_server_test",
     "repairs_test",
     "service_stop_test",
     "status_test",
@@ -26,7 +27,6 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     size = "medium",
     srcs = [
         "apply_case.py",
-        "node_error.py",
         "//tests/api/http:node",
         "//tests/api/manage:managed_node.py",
         "//tests/api/push:receiver.py",

@@ -10,7 +10,6 @@ from typing import Any
 
 from tests.api.cli.apply_case import ApplyCase, sqs
 from tests.api.http.http_node import HOLDFAST, JSON
-from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
 from tests.harness.no_warnings import STRICT
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run, temporary_folder
@@ -196,26 +195,6 @@ class ApplyTest(ApplyCase):
                          {name: ["s"] for name in queues})
         self.assertEqual(list(self.exported("--prefix", "q99")), ["q99"])
         self.assert_matches(queues)
-
-    def test_an_old_feature_level_refuses_only_what_it_lacks(self) -> None:
-        data = pathlib.Path(self.enterContext(temporary_folder()))
-        (data / "identity.json").write_text(json.dumps(IDENTITY_OF_LEVEL_5))
-        self.start(data_dir=data, shards=4)
-        for newer in ({"keep-finished": "1d"}, scheduled("s"), {"push": {"subscribers": []}}):
-            self.assertRegex(self.apply({"a": {}, "b": newer}, code=1).stderr,
-                             r"yaml:\d: the change needs feature level 6")
-        self.assertEqual(self.exported(), {})
-        older = {"a": {"max-rate": "1/s", "schedules": {"s": {"every": "366d", "dedup-key": "k"}}}}
-        self.apply(older)
-        self.assert_matches(older)
-
-        # Without the permission monitor, it is the server that refuses.
-        token = self.token("t", "inspect:*,manage:*")
-        # This level has no labels, so apply cannot know that it has set max-rate.
-        done = self.apply({"a": {}, "b": {"keep-finished": "1d"}}, "--prune", "--force", code=1,
-                          HOLDFAST_TOKEN=token, HOLDFAST_ACCEPT="omitted_setting_reset")
-        self.assertRegex(done.stderr, "yaml:3: could not create queue b: .*TOO_LOW.*\n.*1 of 3")
-        self.assertEqual(self.schedules(), ["a:s"])
 
 
 if __name__ == "__main__":

@@ -1,10 +1,7 @@
 """Groups on the command line."""
 
-import concurrent.futures
 import os
 import unittest
-
-import grpc
 
 from tests.api.http.http_node import HOLDFAST, Node
 from tests.harness.process import run
@@ -183,34 +180,6 @@ class GroupsTest(unittest.TestCase):
         self.cli("queue", "delete", "q")
         self.cli("backup", "restore", self.node.folder / "backup", "--queue", "q")
         self.assertEqual(self.groups_of_jobs(), ["a", "", "b"])
-
-
-class OldNodeTest(unittest.TestCase):
-    def test_group_is_not_sent_to_a_node_that_would_ignore_it(self) -> None:
-        received: list[bytes] = []
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(4))
-        version = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x12\x050.1.0")
-        record = grpc.stream_stream_rpc_method_handler(
-            lambda requests, _: iter(received.extend(requests) or ()))
-        server.add_generic_rpc_handlers([
-            grpc.method_handlers_generic_handler(
-                f"holdfast.{service}", dict.fromkeys(methods.split(), handler))
-            for service, methods, handler in (
-                ("v1.Admin", "GetNodeInfo", version),
-                ("v1.Holdfast", "Enqueue EnqueueStream Release ListJobs", record),
-                ("manage.v1.Manage", "StartTask", record),
-                ("schedule.v1.Schedules", "PutSchedule", record))])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, 0)
-        for command in ("enqueue q x --group a", "enqueue q --lines - --with-options",
-                        "release 1:1 --hold-group 1s", "jobs list q --group a",
-                        "schedule set s --queue q --every 1h --group a",
-                        "jobs delete --queue q --group a"):
-            done = run(HOLDFAST, "--endpoint", f"127.0.0.1:{port}", *command.split(), codes=[1],
-                       stdin='{"body":"x","group":"a"}')
-            self.assertIn("does not support groups", done.stderr, command)
-        self.assertEqual(received, [])
 
 
 if __name__ == "__main__":

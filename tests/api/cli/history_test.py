@@ -1,7 +1,6 @@
 """Results, progress, waits and history: history_test.py HOLDFAST CPP_HISTORY_TEST"""
 
 import base64
-import concurrent.futures
 import os
 import pty
 import select
@@ -10,8 +9,6 @@ import sys
 import unittest
 from datetime import UTC, datetime
 from typing import Any
-
-import grpc
 
 from tests.api.http.http_node import HOLDFAST, Node
 from tests.harness import overlap
@@ -313,21 +310,6 @@ class FailoverTest(CommandCase):
             cluster[0].kill()
             other.cli(*patience, "delete", job["lease"], "--result", "survived")
             self.assertEqual(self.end(waiter), b"survived")
-
-
-class OldNodeTest(unittest.TestCase):
-    def test_nothing_is_sent_to_a_node_that_would_ignore_an_option(self) -> None:
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
-        version = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x12\x050.1.0")
-        server.add_generic_rpc_handlers(
-            [grpc.method_handlers_generic_handler("holdfast.v1.Admin", {"GetNodeInfo": version})])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, 0)
-        for words in ("enqueue q x --wait", "enqueue q x --keep-finished 1h",
-                      "schedule set s --queue q --every 1h --start now"):
-            done = run(HOLDFAST, "--endpoint", f"127.0.0.1:{port}", *words.split(), codes=[1])
-            self.assertIn("upgrade all nodes", done.stderr)
 
 
 if __name__ == "__main__":

@@ -103,7 +103,7 @@ class KeysTest(unittest.TestCase):
 
 
 class ScriptedNodeTest(unittest.TestCase):
-    """A real node cannot be made to lose a job exactly between two calls, or to be older."""
+    """A real node cannot be made to lose a job exactly between two calls."""
 
     def serve(self, respond: Any) -> str:
         server = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor(1)))
@@ -134,15 +134,6 @@ class ScriptedNodeTest(unittest.TestCase):
         done = run(HOLDFAST, "--endpoint", self.serve(respond), "jobs", "wait", *NAMED, codes=[3])
         self.assertEqual(asked, ["key", 5, "key", 6, "key"])
         self.assertIn("job 6 has left its queue", done.stderr)
-
-    def test_a_node_that_ignores_the_key_is_called_too_old(self) -> None:
-        complaints = {"WaitForJob": "job_id: 0 is outside of 1..2^53-1.",
-                      "Peek": "target: is required.", "DeleteJobs": "job_ids: must not be empty."}
-        endpoint = self.serve(lambda method, _, context: reject(
-            context, grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", complaints[method]))
-        for command in READS + REMOVALS:
-            done = run(HOLDFAST, "--endpoint", endpoint, *command.split(), *NAMED, codes=[1])
-            self.assertIn("too old to find a job by its dedup key", done.stderr, command)
 
 
 if __name__ == "__main__":

@@ -3,13 +3,8 @@
 import concurrent.futures
 import unittest
 
-import grpc
-
 from tests.api.cli.apply_case import ApplyCase
-from tests.api.http.http_node import HOLDFAST
-from tests.api.manage.managed_node import start_level_5, start_node
-from tests.harness.ports import HOST
-from tests.harness.process import run
+from tests.api.manage.managed_node import start_node
 
 FLAGS = "--typed-attribute n:Number=42 --typed-attribute b:Binary=AP8= --trace-header Root=1"
 TYPED = [{"name": "n", "type": "Number", "value": "42"},
@@ -52,41 +47,6 @@ class LabelsTest(ApplyCase):
         node.run("queue set small --label team=mail")
         node.run("queue delete q0")
         node.call("UpdateQueue", queue=more)
-
-    def test_level_5_refuses_each_flag_until_the_upgrade(self) -> None:
-        node = start_level_5(self)
-        node.call("UpdateQueue", queue={"name": "q"}, update_mask="*")
-        node.run("enqueue q x")
-        lease = node.run_json("reserve q")[0]["lease"]
-        node.run(f"release {lease}")
-        revision = f"--expected-revision {node.run_json('queue get q')['revision']}"
-        lines = [f"{action} {lease} --allow-late" for action in ("release", "touch", "delete")] + [
-            f"enqueue q x {revision}", "enqueue q x --must-exist", "enqueue q x --trace-header t",
-            "enqueue q x --typed-attribute n:Number=1", f"reserve q {revision}",
-            "reserve q --note-start", f"queue set q --ttl 1d {revision}", "queue set r --label a=b",
-            "purge q --forget-dedup-keys"] + [
-            f"jobs move --queue q --to r --{flag}" for flag in ("as-new", "exclusive", "strict")]
-        for line in lines:
-            self.assertIn("FEATURE_LEVEL_TOO_LOW", node.run(line, 1), line)
-        node.run("cluster upgrade")
-        for line in lines:
-            node.run(line)
-        self.assertIn("QUEUE_CHANGED", node.run(f"queue set q --label a=b {revision}", 1))
-
-    def test_a_node_of_version_0_1_gets_no_flag_that_it_would_ignore(self) -> None:
-        node_info = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x12\x050.1.0")
-        old = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor(1)), [
-            grpc.method_handlers_generic_handler("holdfast.v1.Admin", {"GetNodeInfo": node_info})])
-        endpoint = f"{HOST}:{old.add_insecure_port(f'{HOST}:0')}"
-        old.start()
-        self.addCleanup(old.stop, None)
-        move = "jobs move --queue q --to r"
-        for line in (f"{move} --as-new", f"{move} --exclusive", f"{move} --strict",
-                     "reserve q --note-start", "reserve q --expected-revision 1",
-                     "enqueue q x --must-exist", "enqueue q x --typed-attribute n:Number=1",
-                     "queue set q --ttl 1d --expected-revision 1", "purge q --forget-dedup-keys"):
-            done = run(HOLDFAST, "--endpoint", endpoint, *line.split(), codes=[1])
-            self.assertIn("upgrade all nodes", done.stderr, line)
 
     def test_typed_attributes_survive_a_push_and_both_restores(self) -> None:
         node = start_node(self)

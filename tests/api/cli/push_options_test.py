@@ -1,21 +1,14 @@
 """Names, attributes, statuses, subscribers' secrets and holds in the command line and in apply."""
 
 import base64
-import concurrent.futures
-import json
 import re
 import shlex
 import unittest
 from typing import Any
 
-import grpc
-
 from tests.api.cli.apply_case import ApplyCase
-from tests.api.cli.node_error import reject
-from tests.api.http.http_node import HOLDFAST
 from tests.api.push.receiver import Receiver
 from tests.harness.ports import HOST
-from tests.harness.process import run
 from tests.harness.wait import wait_until
 
 SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2, 3)]
@@ -194,57 +187,6 @@ class PushOptionsTest(ApplyCase):
                        re.search(held, self.cli(*command).stdout))
         wait_until(lambda: "hold_end_time" in self.ask("push", "show", "q")["activities"][0],
                    ignore=IndexError)
-
-
-class OldNode(grpc.GenericRpcHandler):  # type: ignore[misc]
-    """Version 0.2 with the push queue shop.q. It has no reflection, and records all calls."""
-
-    RESPONSES = {"ListQueues": b"\x0a\x0b\x0a\x06shop.q\xe8\x01\x01", "GetPush": b"\x0a\x00",
-                 "GetNodeInfo": b"\x18\x10", "GetQueue": b"", "GetQueueDefaults": b"",
-                 "ListSchedules": b"", "UpdateQueue": b"", "UpdatePush": b""}
-
-    def __init__(self) -> None:
-        self.calls: list[str] = []
-
-    def service(self, details: Any) -> Any:
-        method = details.method.rsplit("/")[-1]
-
-        def respond(_: bytes, context: Any) -> bytes:
-            if method == "UpdatePush":
-                reject(context, grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD",
-                       "update_mask.paths[1]: must be "
-                       "subscribers, mode, ack_later, ack_time, timeout, concurrency or *")
-            self.calls.append(method)
-            return self.RESPONSES[method]
-
-        return grpc.unary_unary_rpc_method_handler(respond) if method in self.RESPONSES else None
-
-
-class OldNodeTest(unittest.TestCase):
-    def test_commands_say_that_the_node_is_too_old_and_change_nothing(self) -> None:
-        node = OldNode()
-        server = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor(1)), [node])
-        endpoint = f"{HOST}:{server.add_insecure_port(f'{HOST}:0')}"
-        server.start()
-        self.addCleanup(server.stop, None)
-
-        def errors(line: str, code: int = 1, stdin: str = "") -> str:
-            return str(run(HOLDFAST, "--endpoint", endpoint, *line.split(), codes=[code],
-                           stdin=stdin).stderr)
-
-        self.assertIn("too old for setting no_retry_statuses. Upgrade all nodes",
-                      errors(f"queue set q --max-jobs 1 --push {B} --push-no-retry-statuses 410"))
-        self.assertIn("too old for a subscriber's secret", errors("push rotate q --subscriber a"))
-        file = json.dumps({"queues": pushing({"url": B}, ironmq=NEWER["ironmq"])})
-        self.assertIn("too old for setting ironmq", errors("apply -f -", stdin=file))
-        file = json.dumps({"queues": pushing({"queue": "copies", "match": {"type": "paid"}})})
-        self.assertIn("too old for a subscriber's filter", errors("apply -f -", stdin=file))
-        for line in "subscribe q queue:copies --match type=paid", "unsubscribe q copies":
-            self.assertIn("too old for changing one subscriber", errors(f"push {line}"))
-        file = json.dumps({"queues": {"q": {"groups": {"a": {"max-reserved": 1}}}}})
-        self.assertIn("does not support overrides", errors("apply -f -", stdin=file))
-        self.assertIn("left out: whether IronMQ's API made shop.q. ", errors("export", 0))
-        self.assertNotIn("UpdateQueue", node.calls)
 
 
 if __name__ == "__main__":

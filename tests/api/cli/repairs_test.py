@@ -1,16 +1,12 @@
 """Looking into failed and slow jobs: jobs edit, jobs log, workflows and jobs tree --timeline."""
 
-import concurrent.futures
 import json
 import unittest
 from typing import Any
 
-import grpc
-
-from tests.api.cli.node_error import nested
 from tests.api.http.http_node import HOLDFAST, Node
 from tests.harness import overlap
-from tests.harness.process import Process, run
+from tests.harness.process import Process
 
 HOSTILE = "a\x1b[2J\x9b\u202e\rb"
 ESCAPED = r"a\x1b[2J\u009b\u202e\rb"
@@ -252,28 +248,6 @@ class WorkflowsTest(RepairCase):
         self.cli("jobs", "kick", job, "--step", "charge")
         self.assertTrue(self.ask("jobs", "tree", job)["steps"][-1]["reset"])
         self.assertIn("ready for a worker", self.cli("workflows", "--state", "running").stdout)
-
-
-class OldNodeTest(unittest.TestCase):
-    def test_each_command_names_the_version_as_the_cause(self) -> None:
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
-        reserved_job_7 = nested(1, b"\x08\x07" + nested(2, b"q") + b"\x18\x03")
-        peek = grpc.unary_unary_rpc_method_handler(lambda *_: reserved_job_7)
-        unknown = grpc.unary_unary_rpc_method_handler(lambda _, context: context.abort(
-            grpc.StatusCode.UNIMPLEMENTED, "This node has no such method."))
-        symbol_not_found = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x3a\x02\x08\x05")
-        services = {"holdfast.v1.Holdfast": {"Peek": peek, "EditJob": unknown},
-                    "holdfast.manage.v1.Manage": {"ListWorkflows": unknown},
-                    "grpc.reflection.v1.ServerReflection": {
-                        "ServerReflectionInfo": symbol_not_found}}
-        server.add_generic_rpc_handlers(
-            [grpc.method_handlers_generic_handler(*service) for service in services.items()])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, 0)
-        for line in "jobs edit 7 --body x", "jobs log 7", "jobs log 7 --follow", "workflows":
-            done = run(HOLDFAST, "--endpoint", f"127.0.0.1:{port}", *line.split(), codes=[1])
-            self.assertIn("the node's version does not support", done.stderr)
 
 
 if __name__ == "__main__":

@@ -1,19 +1,13 @@
 """A queue's shard, the names of `queue spread`, and the queues of a stopped shard."""
 
-import concurrent.futures
 import functools
-import json
 from typing import Any
 
-import grpc
-
 from tests.api.cli.apply_case import ApplyCase
-from tests.api.http.http_node import HOLDFAST
-from tests.api.manage.managed_node import ManagedNode, start_level_5
+from tests.api.manage.managed_node import ManagedNode
 from tests.harness import overlap
 from tests.harness.cluster import member_settings
-from tests.harness.ports import HOST
-from tests.harness.process import ProcessFailed, run
+from tests.harness.process import ProcessFailed
 from tests.harness.wait import PATIENCE_S, wait_until
 
 # With 16 shards.
@@ -63,28 +57,6 @@ class ShardsTest(ApplyCase):
         worker = {"HOLDFAST_TOKEN": self.token("worker", "work:mail*")}
         self.assertEqual(cells(self.cli("queue", "spread", "mail", 3, env=worker).stdout),
                          [["PART", "QUEUE", "SHARD"], *(row[:3] for row in rows)])
-        self.assertEqual(start_level_5(self).run_json("queue spread mail 1")[0]["shard"], 15 % 4)
-
-    def test_the_command_line_computes_the_shard_for_an_old_server(self) -> None:
-        def service(name: str, **responses: bytes) -> Any:
-            return grpc.method_handlers_generic_handler(f"holdfast.v1.{name}", {
-                method: grpc.unary_unary_rpc_method_handler(lambda *_, data=data: data)
-                for method, data in responses.items()})
-
-        old = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor(1)), [
-            service("Admin", GetNodeInfo=b"\x18\x10"),  # 16 shards
-            service("Holdfast", GetQueue=b"\x0a\x04mail", ListQueues=b"\x0a\x06\x0a\x04mail")])
-        endpoint = f"{HOST}:{old.add_insecure_port(f'{HOST}:0')}"
-        old.start()
-        self.addCleanup(old.stop, None)
-
-        def ask(*arguments: object) -> Any:
-            return json.loads(
-                run(HOLDFAST, "--endpoint", endpoint, "--format=json", "queue", *arguments).stdout)
-
-        self.assertEqual([ask("get", "mail")["shard"], ask("list")[0]["shard"]], [15, 15])
-        self.assertEqual({part["queue"]: part["shard"] for part in ask("spread", "mail", 3)},
-                         MAIL_PARTS)
 
     def test_lists_name_the_queues_of_a_stopped_shard(self) -> None:
         nodes = [ManagedNode(self, shards=2, replicas=3, min_free_bytes="64MiB", **settings)

@@ -1,6 +1,5 @@
 """Follow-ups, batches and dead letters on the command line."""
 
-import concurrent.futures
 import json
 import re
 import shlex
@@ -8,11 +7,8 @@ import unittest
 from datetime import UTC, datetime
 from typing import Any
 
-import grpc
-
-from tests.api.http.http_node import HOLDFAST, Node
+from tests.api.http.http_node import Node
 from tests.harness import overlap
-from tests.harness.process import run
 
 
 class WorkflowsTest(unittest.TestCase):
@@ -193,39 +189,6 @@ class WorkflowsTest(unittest.TestCase):
                      """echo '{"queue": "next", "body": "y"}' >> "$HOLDFAST_FOLLOW_UPS" """,
                      env={"TMPDIR": folder})
             self.assertEqual(self.take("next")["body"], "y")
-
-
-class OldNodeTest(unittest.TestCase):
-    def test_node_that_ignores_the_batch_is_reported(self) -> None:
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
-        job_7 = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x0a\x02\x08\x07")
-        server.add_generic_rpc_handlers(
-            [grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", {"Enqueue": job_7})])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, 0)
-        for words in ["x", "--count", "2000"], ["--lines", "-"]:
-            done = run(HOLDFAST, "--endpoint", f"127.0.0.1:{port}", "enqueue", "q", *words,
-                       "--batch", "b", stdin="x\n", codes=[1])
-            self.assertEqual(done.stderr.count("does not support batches"), 1, done.stderr)
-
-    def test_strict_batch_is_not_sent_to_a_node_that_would_ignore_the_option(self) -> None:
-        received: list[bytes] = []
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
-        symbol_not_found = grpc.unary_unary_rpc_method_handler(lambda *_: b"\x3a\x02\x08\x05")
-        record = grpc.unary_unary_rpc_method_handler(lambda request, _: received.append(request))
-        server.add_generic_rpc_handlers([
-            grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", {"Enqueue": record}),
-            grpc.method_handlers_generic_handler("grpc.reflection.v1.ServerReflection",
-                                                 {"ServerReflectionInfo": symbol_not_found})])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, 0)
-        for words in ["x"], ["--lines", "-"], []:
-            done = run(HOLDFAST, "--endpoint", f"127.0.0.1:{port}", "enqueue", "q", *words,
-                       "--batch", "b", "--strict", stdin="x\n", codes=[1])
-            self.assertIn("does not support --strict", done.stderr)
-        self.assertEqual(received, [])
 
 
 if __name__ == "__main__":
