@@ -36,6 +36,7 @@ holdfast_package(
     deps = [
         ":pure",
         "@absl",
+        "@boost//:utf",
     ],
 )
 

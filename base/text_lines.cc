@@ -1,6 +1,7 @@
 #include "base/text_lines.h"
 
 #include <algorithm>
+#include <boost/locale/encoding_utf.hpp>
 #include <iterator>
 #include <string_view>
 #include <utility>
@@ -8,160 +9,113 @@
 #include "absl/strings/str_cat.h"
 #include "base/quantity.h"
 #include "base/status_macros.h"
-#include "base/utf8.h"
 
 namespace holdfast {
 namespace {
 
-constexpr size_t kTextPieceBytes = 64 << 10;
-constexpr size_t kMarkBytesMax = 4;
-constexpr size_t kLineEndBytesMax = 3;
+using std::string_view_literals::operator""sv;
 
-// A UTF-8 file without a mark that follows one in UTF-16LE reads as a single line without ASCII.
-// Most of it is CJK characters, but its final LF makes the last one U+0Axx, which is Indic.
-bool IsUtf8ReadAsUtf16(std::string_view line) {
-  char32_t code = 0;
-  bool has_cjk = false;
-  while (!line.empty()) {
-    const Utf8Character character = FirstCharacter(line);
-    code = character.code;
-    if (character.bytes < 2) return false;
-    has_cjk |= code >= 0x2e80;
-    line.remove_prefix(character.bytes);
-  }
-  return has_cjk && code >> 8 == '\n';
-}
+constexpr size_t kTextPieceBytes = 64 << 10;
+constexpr size_t kLineEndUnitsMax = 3;  // CR CR LF, as Python's csv module writes on Windows
 
 }  // namespace
 
 absl::StatusOr<bool> TextLines::Next(std::string* line) {
-  size_t looked_at = begin_;
-  size_t end = std::string::npos;
-  for (;;) {
-    end = text_.find(end_, looked_at);
-    if (end != std::string::npos) break;
-    RETURN_IF_ERROR(damage_);
-    if (at_end_) break;
-    const size_t pending = text_.size() - begin_;
-    if (pending > line_bytes_max_ + kLineEndBytesMax) return TooLong();
-    RETURN_IF_ERROR(ReadMore());  // moves what is pending to the front
-    looked_at = pending;
+  if (form_ != Form::kBytes) RETURN_IF_ERROR(TakeMarks());
+  ASSIGN_OR_RETURN(const size_t length, FindLine());
+  if (length == 0) return false;
+  if (encoding_ == Encoding::kUtf8) {
+    line->assign(unread().substr(0, length));
+  } else {
+    ASSIGN_OR_RETURN(*line, DecodeUtf16(unread().substr(0, length)));
   }
-  const std::string_view rest = std::string_view(text_).substr(begin_);
-  if (rest.empty() || (form_ == Form::kText && number_ > 0 && rest == "\x1a")) return false;
-  if (end == std::string::npos && number_ == 0 && form_ == Form::kText) {
-    end = text_.find('\r', begin_);
-    if (end < text_.size() - 1) end_ = '\r';
+  if (line->ends_with('\n')) line->pop_back();
+  if (form_ != Form::kBytes) {
+    line->erase(line->find_last_not_of('\r') + 1);
+    if (form_ == Form::kText && line->find('\r') != std::string::npos)
+      return WrongLine("has a carriage return inside it: save the text with LF or CRLF line ends");
+    if (line->ends_with('\x1a')) return WrongLine("ends with Ctrl-Z: remove that character");
   }
-  if (end == std::string::npos) end = text_.size();
-  line->assign(text_, begin_, end - begin_);
-  if (form_ == Form::kText) line->erase(line->find_last_not_of('\r') + 1);
   if (line->size() > line_bytes_max_) return TooLong();
-  begin_ = std::min(end + 1, text_.size());
+  begin_ += length;
   ++number_;
   return true;
 }
 
-absl::Status TextLines::TooLong() const {
-  return absl::InvalidArgumentError(
-      absl::StrCat("line ", number_ + 1, " is longer than ", SizeText(line_bytes_max_)));
-}
-
-absl::Status TextLines::Damaged() const {
-  const auto from = text_.begin() + static_cast<ptrdiff_t>(begin_);
-  const auto line = number_ + 1 + static_cast<uint64_t>(std::count(from, text_.end(), '\n'));
-  return absl::InvalidArgumentError(
-      absl::StrCat("line ", line, " is not valid UTF-16: save the text as UTF-8"));
-}
-
 absl::Status TextLines::ReadMore() {
-  text_.erase(0, begin_);
-  begin_ = 0;
-  const size_t before = undecoded_.size();
-  undecoded_.resize(before + kTextPieceBytes);
-  ASSIGN_OR_RETURN(const size_t count, source_(undecoded_.data() + before, kTextPieceBytes));
-  undecoded_.resize(before + count);
-  at_end_ = count == 0;
-  damage_ = Decode();
-  return absl::OkStatus();
+  bytes_.erase(0, std::exchange(begin_, 0));
+  const size_t before = bytes_.size();
+  bytes_.resize(before + kTextPieceBytes);
+  const absl::StatusOr<size_t> count = source_(bytes_.data() + before, kTextPieceBytes);
+  bytes_.resize(before + count.value_or(0));
+  at_end_ = count.ok() && *count == 0;
+  return count.status();
 }
 
-absl::Status TextLines::Decode() {
-  std::string_view rest = undecoded_;
-  if (form_ == Form::kBytes) text_.append(std::exchange(rest, {}));
-  while (DropMarks(&rest)) {
-    if (encoding_ == Encoding::kUtf32) {
-      return absl::InvalidArgumentError("the text is UTF-32: save it as UTF-8");
-    }
-    if (rest.empty()) break;
-    if (encoding_ == Encoding::kUtf8) {
-      const auto end = std::ranges::find_if(rest, [](char c) { return c == '\n' || c == '\r'; });
-      const size_t bytes = std::min(static_cast<size_t>(end - rest.begin()) + 1, rest.size());
-      text_.append(rest.substr(0, bytes));
-      rest.remove_prefix(bytes);
-      continue;
-    }
-    ASSIGN_OR_RETURN(const bool is_whole, DecodeUtf16(&rest));
-    if (!is_whole) break;
-  }
-  undecoded_.erase(0, undecoded_.size() - rest.size());
-  if (!at_end_) return absl::OkStatus();
-  const std::string_view last_line = std::string_view(text_).substr(text_.rfind('\n') + 1);
-  const bool is_misread = encoding_ == Encoding::kUtf16Little && IsUtf8ReadAsUtf16(last_line);
-  return is_misread || !undecoded_.empty() ? Damaged() : absl::OkStatus();
-}
-
-bool TextLines::DropMarks(std::string_view* rest) {
-  using std::string_view_literals::operator""sv;
+absl::Status TextLines::TakeMarks() {
   static constexpr std::pair<std::string_view, Encoding> kMarks[] = {
       {"\xff\xfe\0\0"sv, Encoding::kUtf32},
       {"\0\0\xfe\xff"sv, Encoding::kUtf32},
       {"\xef\xbb\xbf", Encoding::kUtf8},
       {"\xff\xfe", Encoding::kUtf16Little},
       {"\xfe\xff", Encoding::kUtf16Big}};
-  const char last = text_.empty() ? '\n' : text_.back();
-  while ((last == '\n' || last == '\r') && !rest->empty()) {
-    if (rest->size() < kMarkBytesMax && !at_end_) {
-      const auto may_begin = [rest](const auto& mark) { return mark.first[0] == rest->front(); };
-      return std::ranges::none_of(kMarks, may_begin);
-    }
-    const auto* const mark = std::ranges::find_if(
-        kMarks, [rest](const auto& each) { return rest->starts_with(each.first); });
-    if (mark == std::end(kMarks)) break;
-    // A later line of binary data may begin with FF FE, so UTF-16 must show a zero byte there.
-    const bool is_first = number_ == 0 && text_.empty();
-    const bool is_doubtful = encoding_ == Encoding::kUtf8 && !is_first &&
-                             rest->substr(0, kMarkBytesMax).find('\0') == std::string_view::npos;
-    if (mark->second != encoding_ && (last == '\r' || is_doubtful)) break;
+  const auto may_come = [this](const auto& mark) { return mark.first.starts_with(unread()); };
+  const auto is_next = [this](const auto& mark) { return unread().starts_with(mark.first); };
+  while (encoding_ != Encoding::kUtf32) {
+    // A pipe may stay silent after a short line, so this waits only for the rest of a mark.
+    while (!at_end_ && std::ranges::any_of(kMarks, may_come)) RETURN_IF_ERROR(ReadMore());
+    const auto* const mark = std::ranges::find_if(kMarks, is_next);
+    if (mark == std::end(kMarks)) return absl::OkStatus();
     encoding_ = mark->second;
-    rest->remove_prefix(mark->first.size());
+    begin_ += mark->first.size();
   }
-  return true;
+  return absl::InvalidArgumentError("the text is UTF-32: save it as UTF-8");
 }
 
-absl::StatusOr<bool> TextLines::DecodeUtf16(std::string_view* rest) {
-  const auto unit = [this, rest](size_t at) {
-    const auto first = static_cast<unsigned char>((*rest)[at]);
-    const auto second = static_cast<unsigned char>((*rest)[at + 1]);
-    return static_cast<char32_t>(encoding_ == Encoding::kUtf16Big ? first << 8 | second
-                                                                  : second << 8 | first);
-  };
-  const auto is_half = [](char32_t code, char32_t first) {
-    return code >= first && code < first + 0x400;
-  };
-  if (rest->size() < 2) return false;
-  char32_t code = unit(0);
-  if (is_half(code, 0xdc00)) return Damaged();
-  if (is_half(code, 0xd800)) {
-    if (rest->size() < 4) return false;
-    const char32_t low = unit(2);
-    if (!is_half(low, 0xdc00)) return Damaged();
-    code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-    rest->remove_prefix(2);
+absl::StatusOr<size_t> TextLines::FindLine() {
+  const std::string_view lf = encoding_ == Encoding::kUtf8          ? "\n"sv
+                              : encoding_ == Encoding::kUtf16Little ? "\n\0"sv
+                                                                    : "\0\n"sv;
+  for (size_t from = 0;;) {
+    size_t at = unread().find(lf, from);
+    // In UTF-16, the two bytes may belong to different units.
+    while (at != std::string_view::npos && at % lf.size() != 0) at = unread().find(lf, at + 1);
+    if (at != std::string_view::npos) return at + lf.size();
+    if (at_end_) return unread().size();
+    const size_t units = unread().size() / lf.size();
+    if (units > line_bytes_max_ + kLineEndUnitsMax) return TooLong();
+    from = units * lf.size();
+    RETURN_IF_ERROR(ReadMore());
   }
-  AppendUtf8(code, &text_);
-  rest->remove_prefix(2);
-  return true;
+}
+
+absl::StatusOr<std::string> TextLines::DecodeUtf16(std::string_view bytes) const {
+  const auto damaged = [this] { return WrongLine("is not valid UTF-16: save the text as UTF-8"); };
+  const size_t high = encoding_ == Encoding::kUtf16Big ? 0 : 1;
+  std::u16string units(bytes.size() / 2, 0);
+  for (size_t i = 0; i < units.size(); ++i) {
+    units[i] = static_cast<char16_t>(static_cast<uint8_t>(bytes[2 * i + high]) << 8 |
+                                     static_cast<uint8_t>(bytes[2 * i + 1 - high]));
+  }
+  // A file without a mark that follows one in UTF-16LE would read as CJK characters, and its final
+  // LF as an Indic one.
+  const bool has_lost_mark = high == 1 && bytes.ends_with('\n') &&
+                             bytes.find('\0') == std::string_view::npos &&
+                             std::ranges::any_of(units, [](char16_t c) { return c >= 0x2e80; });
+  if (bytes.size() % 2 != 0 || has_lost_mark) return damaged();
+  try {
+    return boost::locale::conv::utf_to_utf<char>(units, boost::locale::conv::stop);
+  } catch (const boost::locale::conv::conversion_error&) {
+    return damaged();
+  }
+}
+
+absl::Status TextLines::TooLong() const {
+  return WrongLine("is longer than " + SizeText(line_bytes_max_));
+}
+
+absl::Status TextLines::WrongLine(const std::string& why) const {
+  return absl::InvalidArgumentError(absl::StrCat("line ", number_ + 1, " ", why));
 }
 
 }  // namespace holdfast

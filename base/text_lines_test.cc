@@ -60,7 +60,6 @@ TEST(TextLines, AreTheSameHoweverTheTextWasSaved) {
     EXPECT_EQ(Read(text + "\n", piece), expected);
     EXPECT_EQ(Read("\xef\xbb\xbf" + text, piece), expected);
     EXPECT_EQ(Read("anna\r\n\r\nbj\xc3\xb6rn \xf0\x9f\x98\x80\r\n", piece), expected);
-    EXPECT_EQ(Read("anna\r\rbj\xc3\xb6rn \xf0\x9f\x98\x80\r", piece), expected);
     EXPECT_EQ(Read(Utf16(wide, /*big=*/false), piece), expected);
     EXPECT_EQ(Read(Utf16(wide, /*big=*/true), piece), expected);
   }
@@ -72,8 +71,6 @@ TEST(TextLines, LoseWhatWindowsProgramsAdd) {
   for (const size_t piece : {1, 1000}) {
     EXPECT_EQ(Read("a\r\r\n\r\r\n" + longest + "\r\r\n", piece), Lines({"a", "", longest}));
     EXPECT_EQ(Read(Utf16(u"a\r\r\nb\r\r\n", /*big=*/false), piece), Lines({"a", "b"}));
-    EXPECT_EQ(Read("a\r\n\x1a", piece), Lines({"a"}));
-    EXPECT_EQ(Read("a\n\x1a\n", piece), Lines({"a", "\x1a"}));
     EXPECT_EQ(Read("a\r\r\n\x1a", piece, TextLines::Form::kBytes), Lines({"a\r\r", "\x1a"}));
   }
 }
@@ -90,12 +87,11 @@ TEST(TextLines, JoinedFilesLoseAllTheirMarks) {
       EXPECT_EQ(Read("a\nb\xc3\xb6\n" + second, piece), twice);
       EXPECT_EQ(Read(absl::StrCat(files[0], mark, second, mark), piece), twice) << "empty files";
     }
-    EXPECT_EQ(Read("\ufeffa\r\ufeffb\r", piece), Lines({"a", "b"}));
   }
 }
 
 TEST(TextLines, BytesThatOnlyResembleTheStartOfAFileStay) {
-  const Lines lines = {"a\xef\xbb\xbf!", "\xff\xfe\x81\x82", "\xef\xbb"};
+  const Lines lines = {"a\xef\xbb\xbf!", "\xff\x81\x82", "\xef\xbb"};
   for (const size_t piece : {1, 1000}) {
     EXPECT_EQ(Read(lines[0] + "\n" + lines[1] + "\n" + lines[2], piece), lines);
   }
@@ -118,8 +114,38 @@ TEST(TextLines, OfNothingAreNone) {
   EXPECT_EQ(Read("a\r", 9), Lines({"a"}));
 }
 
-TEST(TextLines, KeepBytesOfOldCodePagesAndCarriageReturnsWithinALine) {
-  EXPECT_EQ(Read("bj\xf6rn\n50%\r100%\n", 9), Lines({"bj\xf6rn", "50%\r100%"}));
+TEST(TextLines, KeepBytesOfOldCodePages) { EXPECT_EQ(Read("bj\xf6rn\n", 9), Lines({"bj\xf6rn"})); }
+
+// Otherwise, a comment that ends with a CR would hide the line after it.
+TEST(TextLines, RejectOtherLineEndsAndCtrlZ) {
+  const std::string why =
+      " has a carriage return inside it: save the text with LF or CRLF line ends";
+  EXPECT_EQ(Read("# a\rb\r", 9), Lines({"line 1" + why}));
+  EXPECT_EQ(Read("a\n# b\rc\n", 9), Lines({"a", "line 2" + why}));
+  EXPECT_EQ(Read("a\rb\r\n", 9, TextLines::Form::kTextWithCrs), Lines({"a\rb"}));
+  EXPECT_EQ(Read("a\r\n\x1a", 9), Lines({"a", "line 2 ends with Ctrl-Z: remove that character"}));
+}
+
+TEST(TextLines, InUtf16EndOnlyAtAWholeUnit) {
+  for (const size_t piece : {1, 3, 1000}) {
+    for (const bool big : {false, true}) {
+      EXPECT_EQ(Read(Utf16(u"\u0a2a\u4e00\u0a2a\na", big), piece),
+                Lines({"\u0a2a\u4e00\u0a2a", "a"}));
+    }
+  }
+}
+
+// A slow producer's job must not wait for the next line.
+TEST(TextLines, ComeWithoutWaitingForMoreInput) {
+  for (const std::string& content : {"a\n"s, Utf16(u"a\n", /*big=*/false)}) {
+    int reads = 0;
+    const auto source = [&](char* to, size_t size) {
+      return ++reads == 1 ? content.copy(to, size) : 0;
+    };
+    std::string line;
+    EXPECT_TRUE(TextLines(source, TextLines::Form::kText, kLineBytesMax).Next(&line).value());
+    EXPECT_EQ(reads, 1);
+  }
 }
 
 TEST(TextLines, AsBytesEndAtLineFeedsOnly) {

@@ -72,23 +72,7 @@ absl::Status LineJobs::Add(std::string line, v1::EnqueueStreamRequest* message) 
   return absl::OkStatus();
 }
 
-void LineJobs::LookAtEnds(const std::string& line) {
-  if (line.ends_with(' ') && !std::exchange(has_trailing_space_, true)) {
-    notes_.push_back(absl::StrCat("line ", lines_.number(),
-                                  " ends with a space. Spaces count as part of a job's body"));
-  }
-  const bool has_return = line.find('\r') != std::string::npos;
-  if ((!has_return && !line.ends_with('\x1a')) || std::exchange(has_stray_end_, true)) return;
-  notes_.push_back(
-      absl::StrCat("line ", lines_.number(),
-                   has_return ? " has a carriage return inside it" : " ends with Ctrl-Z",
-                   ", which was kept. Only a newline ends a line of this text"));
-}
-
 void LineJobs::LookAt(const std::string& line) {
-  if (lines_.number() == 1 && lines_.has_mac_ends()) {
-    notes_.push_back("the lines end with carriage returns only, as on an old Mac");
-  }
   if (!has_inner_mark_ && line.find("\xef\xbb\xbf") != std::string::npos) {
     has_inner_mark_ = true;
     notes_.push_back(absl::StrCat("line ", lines_.number(),
@@ -98,7 +82,11 @@ void LineJobs::LookAt(const std::string& line) {
   if (!is_text_ || content_ != Content::kBody) return;
   const bool has_nul = line.find('\0') != std::string::npos;
   is_text_ = !has_nul && IsUtf8(line);
-  if (is_text_) return LookAtEnds(line);
+  if (is_text_ && line.ends_with(' ') && !std::exchange(has_trailing_space_, true)) {
+    notes_.push_back(absl::StrCat("line ", lines_.number(),
+                                  " ends with a space. Spaces count as part of a job's body"));
+  }
+  if (is_text_) return;
   notes_.push_back(absl::StrCat("line ", lines_.number(),
                                 has_nul ? " has NUL bytes" : " is not UTF-8",
                                 ", so the bytes of this and similar lines were enqueued unchanged. "

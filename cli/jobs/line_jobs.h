@@ -1,6 +1,6 @@
 // The lines of a text as messages that enqueue them, a job for each.
 //
-// The same text gives the same jobs, however it was saved (base/text_lines.h). An empty line gives
+// The same text gives the same jobs in each encoding of base/text_lines.h. An empty line gives
 // none. As bytes every line counts as it is, an empty one too.
 //
 // Bounds: a message, and one line. Thread-safety: thread-compatible.
@@ -39,7 +39,7 @@ class LineJobs {
   // The line number of each job in the latest message.
   const std::vector<uint64_t>& numbers() const { return numbers_; }
   uint64_t empty_lines() const { return empty_lines_; }  // left out
-  // What the user should know of the text, a sentence each. At most five.
+  // What the user should know of the text, a sentence each. At most three.
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
@@ -47,7 +47,6 @@ class LineJobs {
   bool ReadLine();
   absl::Status Add(std::string line, v1::EnqueueStreamRequest* message);
   void LookAt(const std::string& line);
-  void LookAtEnds(const std::string& line);
 
   const TextLines::Form form_;
   const std::string queue_;
@@ -61,7 +60,6 @@ class LineJobs {
   uint64_t empty_lines_ = 0;
   bool is_text_ = true;  // so far
   bool has_inner_mark_ = false;
-  bool has_stray_end_ = false;
   bool has_trailing_space_ = false;
   std::vector<std::string> notes_;
 };

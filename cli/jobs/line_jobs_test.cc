@@ -78,8 +78,6 @@ TEST(LineJobs, BytesThatAreNoTextGoThroughWithANote) {
   EXPECT_EQ(old_page.notes[0].find("line 2 is not UTF-8"), 0u) << old_page.notes[0];
   const Result no_mark = Read(std::string("a\0b\0", 4));
   EXPECT_EQ(no_mark.notes.at(0).find("line 1 has NUL bytes"), 0u);
-  EXPECT_EQ(Read("a\rb").bodies, Bodies({"a", "b"}));
-  EXPECT_NE(Read("a\rb").notes.at(0).find("carriage returns"), std::string::npos);
 }
 
 TEST(LineJobs, JoinedFilesLoseTheirMarksOrGetANote) {
@@ -97,14 +95,6 @@ TEST(LineJobs, TrailingSpacesStayAndGetANote) {
   EXPECT_EQ(result.bodies, Bodies({"anna", "bert ", "  "}));
   ASSERT_EQ(result.notes.size(), 1u);
   EXPECT_EQ(result.notes[0].find("line 2 ends with a space"), 0u);
-}
-
-TEST(LineJobs, MixedLineEndsGetANote) {
-  const Result mixed = Read("anna\nbert\rcarl\ndora\remil\n");
-  EXPECT_EQ(mixed.bodies, Bodies({"anna", "bert\rcarl", "dora\remil"}));
-  ASSERT_EQ(mixed.notes.size(), 1u);
-  EXPECT_EQ(mixed.notes[0].find("line 2 has a carriage return inside it"), 0u);
-  EXPECT_EQ(Read("anna\r\nbert\x1a").notes.at(0).find("line 2 ends with Ctrl-Z"), 0u);
 }
 
 TEST(LineJobs, WhatComesBeforeAnErrorIsGiven) {

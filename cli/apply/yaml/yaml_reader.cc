@@ -59,8 +59,12 @@ absl::StatusOr<std::string> DecodeYamlText(std::string_view bytes, const std::st
   std::string line;
   for (size_t number = 1;; ++number) {
     const absl::StatusOr<bool> more = lines.Next(&line);
-    if (more.ok() && !*more) break;
-    if (!more.ok() || !IsUtf8(line) || line.find('\0') != std::string::npos) {
+    if (!more.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, ":", number, ": ", more.status().message()));
+    }
+    if (!*more) break;
+    if (!IsUtf8(line) || line.find('\0') != std::string::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
           name, ":", number, ": the encoding is unknown or damaged. Save the file as UTF-8"));
     }

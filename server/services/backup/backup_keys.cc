@@ -130,14 +130,14 @@ absl::StatusOr<std::vector<BackupKey>> ParseBackupKeys(std::string_view text) {
     text.remove_prefix(count);
     return count;
   };
-  TextLines lines(source, TextLines::Form::kText, kBackupKeyFileBytesMax);
+  TextLines lines(source, TextLines::Form::kTextWithCrs, kBackupKeyFileBytesMax);
   std::vector<BackupKey> keys;
   for (;;) {
     std::string line;
     const absl::Cleanup wipe = [&line] { WipeKeyText(&line); };
     ASSIGN_OR_RETURN(const bool has_line, lines.Next(&line));
     if (!has_line) break;
-    // If line ends are mixed, a comment that ends with CR must not hide the next key.
+    // FORMAT.md lets a CR alone end a line too.
     for (const absl::string_view part : absl::StrSplit(line, '\r')) {
       RETURN_IF_ERROR(AddBackupKeyOfLine(part, lines.number(), &keys));
     }

@@ -77,7 +77,7 @@ class ApplyFileTest(ApplyCase):
         self.assertEqual(self.exported()["a"]["schedules"]["s"]["body"], "grüße 😀\nno\n")
         windows = "\ufeff" + CLEAN.replace("\n", "\r\n")
         for form in (windows, windows.encode("utf-16-le"), windows.encode("utf-16-be"),
-                     CLEAN.replace("\n", "\r"), CLEAN.rstrip(), CLEAN.replace("max-", "max_"),
+                     CLEAN.rstrip(), CLEAN.replace("max-", "max_"),
                      CLEAN.replace("90s", "'1m30s'  # why"),
                      "---\n" + CLEAN.replace("  b:", "---\n\ufeffqueues:\n  b:") + "---\n",
                      "x-a: &a {max-jobs: 1, ttl: 90}\nx-b: &b {ttl: 1h}\n"
@@ -90,6 +90,8 @@ class ApplyFileTest(ApplyCase):
         for encoding, line in (("cp1252", 9), ("utf-16-le", 1), ("utf-32", 1)):
             self.assertRegex(self.apply(CLEAN.encode(encoding, "ignore"), code=2).stderr,
                              f"yaml:{line}: .*UTF-8")
+        self.assertRegex(self.apply(CLEAN.replace("\n", "\r").encode(), code=2).stderr,
+                         "yaml:1: .*carriage return")
         self.file.write_text("queues: {c: }")
         self.cli("apply", "-f", self.file, "-f", "-", stdin="queues: {d: }")
         self.assertEqual(list(self.exported()), list("abcd"))

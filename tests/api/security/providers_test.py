@@ -69,7 +69,7 @@ class Recipes(WithProvider):
                     "resource_access": {"wiki": {"roles": ["admin"]}}}, "")
 
     def test_auth0(self) -> None:
-        self.follow("Auth0", newline="\r")
+        self.follow("Auth0")
         self.check({"sub": "CLIENT_ID@clients", "scope": "read:users read:metrics",
                     "permissions": ["send:mail", "admin"]}, "enqueue:mail.* monitor work:mail.*")
         self.check({"sub": "auth0|USER_ID", "https://example.com/roles": ["support"]},
