@@ -26,8 +26,8 @@ holdfast_package(
         "//server/config:settings",
         "//server/services/support",
         "@absl",
+        "@archive",
         "@grpc//:grpc++",
         "@nlohmann_json//:json",
-        "@zlib",
     ],
 )

@@ -7,7 +7,7 @@
 #ifndef HOLDFAST_CLI_SUPPORT_TAR_WRITER_H_
 #define HOLDFAST_CLI_SUPPORT_TAR_WRITER_H_
 
-#include <zlib.h>
+#include <archive.h>
 
 #include <string>
 #include <string_view>
@@ -25,18 +25,19 @@ class TarWriter {
   TarWriter(const TarWriter&) = delete;
   TarWriter& operator=(const TarWriter&) = delete;
 
-  // Adds a file with mode 0600. REQUIRES: the path has less than 100 bytes.
+  // Adds a file with mode 0600. The path is ASCII, and has less than 100 bytes.
   void Add(const std::string& path, std::string_view content);
   // Ends the archive. Errors: those of base/errno_status.h.
   absl::Status Finish();
 
  private:
-  void Compress(std::string_view bytes, int flush);
-  void Write(std::string_view bytes);
+  // Keeps libarchive's latest error, unless `succeeded`.
+  void Expect(bool succeeded);
 
   const int fd_;
   const absl::Time modified_;
-  z_stream stream_ = {};
+  archive* const archive_;
+  bool is_open_ = false;
   absl::Status status_;
 };
 

@@ -24,7 +24,8 @@ _ROOT = pathlib.Path(__file__).resolve().parents[2]
 _BYTES_MAX = 5 << 30
 _PRUNE_INTERVAL_SECONDS = 3600
 # Bazel tracks the files of these packages itself (third_party/repositories.bzl).
-_DECLARED_INPUTS = frozenset({"libcurl4-openssl-dev", "libyaml-dev", "tzdata", "tzdata-legacy"})
+_DECLARED_INPUTS = frozenset({"libarchive-dev", "libcurl4-openssl-dev", "libyaml-dev", "tzdata",
+                              "tzdata-legacy"})
 # The compilers, the linkers, and the packages of headers and static libraries. A shared library
 # that the linker reads, such as libc6, always has the version of its package of headers.
 _TOOLCHAIN = re.compile(r".+-dev|protobuf-compiler(-grpc)?"
