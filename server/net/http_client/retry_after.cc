@@ -1,7 +1,9 @@
 #include "server/net/http_client/retry_after.h"
 
+#include <curl/curl.h>
+
 #include <algorithm>
-#include <cstddef>
+#include <ctime>
 #include <string>
 
 #include "absl/strings/numbers.h"
@@ -9,22 +11,10 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kHttpDateBytesMax = 64;
-
-// RFC 9110, 5.6.7 has three forms. All begin with the day of the week.
 std::optional<absl::Time> ParseReceiversDate(std::string_view text) {
-  const size_t space = text.find(' ');
-  if (space == std::string_view::npos || text.size() > kHttpDateBytesMax) return std::nullopt;
-  const std::string rest(text.substr(space + 1));
-  for (const char* const format : {"%d %b %E4Y %H:%M:%S GMT", "%d %b %E4Y %H:%M:%S %z",
-                                   "%d-%b-%y %H:%M:%S GMT", "%b %e %H:%M:%S %E4Y"}) {
-    absl::Time time;
-    if (absl::ParseTime(format, rest, &time, nullptr) && time != absl::InfiniteFuture() &&
-        time != absl::InfinitePast()) {
-      return time;
-    }
-  }
-  return std::nullopt;
+  const time_t seconds = curl_getdate(std::string(text).c_str(), nullptr);
+  if (seconds == -1) return std::nullopt;
+  return absl::FromTimeT(seconds);
 }
 
 }  // namespace
