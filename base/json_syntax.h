@@ -1,7 +1,12 @@
 // Decides whether bytes are JSON, without reading any value.
 //
-// Parsers reject some valid JSON because they cannot represent it, such as 1e999 or half a
-// surrogate pair. This check follows the grammar of RFC 8259 alone.
+// This check follows the grammar of RFC 8259 alone. It guards bodies and results that Holdfast
+// only passes on, so it must accept whatever JSON a program writes. The JSON library's own check,
+// accept() of nlohmann 3.11, cannot replace it:
+//
+// - It rejects 1e999, and half a surrogate pair, which JavaScript writes for a string that was cut
+//   inside an emoji. The manual shows both as bodies.
+// - It copies strings. For one of 64 MiB, its peak memory grows by 180 MiB, and this check's by 0.
 //
 // Bounds: linear time, and one bit of memory for each level of nesting.
 // Thread-safety: functions without state.

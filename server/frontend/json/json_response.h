@@ -1,8 +1,13 @@
 // Writes a message of the API as JSON, straight from its fields.
 //
 // With BodyFormat::kBase64, the text is byte for byte what protobuf's printer gives with
-// always_print_primitive_fields and preserve_proto_field_names, which released clients know. That
-// printer needs the encoded message, and takes longer than the rest of a call.
+// always_print_primitive_fields and preserve_proto_field_names, which released clients know.
+//
+// That printer is too slow to replace this file. With protobuf 3.21 and cached types, it takes
+// 250 us for the three responses of a job (Enqueue, Reserve and Delete), and this code takes 9 us.
+// In tests/bench/http's load, the node spends 230 to 280 us of CPU on the whole job, so the rate
+// would fall by about half. A page of 100 jobs takes 6.1 ms instead of 0.9 ms. Method: the thread's
+// CPU time for a node's real responses, in a standalone program at -O2, best of five rounds.
 //
 // Thread-safety: a thread-safe function.
 
