@@ -200,14 +200,13 @@ class JsonRequestEncoder {
   }
 
   absl::Status OnValue(const Field& field, const JsonToken& token) {
-    // Released clients may also send a duration, time or mask as its message: {"seconds": 5}.
-    if (field.message_type() != nullptr && token.kind == Kind::kObject) {
+    if (!IsJsonScalar(field)) {
+      if (token.kind != Kind::kObject) return WrongJsonValue("an object", token);
       Open& message = open_.emplace_back();
       message.type = field.message_type();
       message.begin = BeginWireMessage(field.number(), out_);
       return absl::OkStatus();
     }
-    if (!IsJsonScalar(field)) return WrongJsonValue("an object", token);
     const absl::Status status = AppendJsonScalar(field, token, out_);
     if (status.ok()) return Next();
     if (&field != JobBodyFieldOf(*field.containing_type())) return status;

@@ -138,12 +138,8 @@ absl::Status AppendJsonReal(const JsonField& field, const JsonToken& token, std:
 }
 
 absl::Status AppendJsonBool(const JsonField& field, const JsonToken& token, std::string* out) {
-  // Released clients may also send strings such as "yes" and "0".
-  bool value = token.text == "true";
-  const bool is_valid = token.kind == JsonKind::kString
-                            ? absl::SimpleAtob(AbslTextOf(token), &value)
-                            : value || token.text == "false";
-  if (!is_valid) return WrongJsonValue("true or false", token);
+  const bool value = token.text == "true";
+  if (!value && token.text != "false") return WrongJsonValue("true or false", token);
   AppendWireNumber(field.number(), WireKind::kVarint, value ? 1 : 0, out);
   return absl::OkStatus();
 }
