@@ -60,9 +60,8 @@ absl::StatusOr<uint64_t> ParseNumber(const std::string& text) {
     return absl::InvalidArgumentError(absl::StrCat("'", text, "' is not a whole number"));
   }
   if (!IsHexadecimal(digits) && IsOctal(digits, value)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", text, "' has a leading zero, which version 0.1.0 read as octal; write ",
-                     value, " instead"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", text, "' has a leading zero, which could mean octal; write ", value, " instead"));
   }
   return value;
 }

@@ -157,9 +157,6 @@ ParsedServe ParseServe(int argc, const char* const* argv,
     return {.config = std::nullopt, .exit_code = exit_code};
   }
   absl::StatusOr<ServeConfig> config = sources.Read();
-  for (const std::string& warning : sources.warnings()) {
-    std::cerr << "holdfast serve: " << warning << "\n";
-  }
   absl::Status status = config.ok() ? CheckTogether(*config) : config.status();
   if (status.ok() && sources.is_check() && check_files != nullptr) status = check_files(*config);
   if (!status.ok()) {

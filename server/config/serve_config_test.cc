@@ -215,6 +215,17 @@ TEST(ServeOptions, ANodeThatLivesWhereAPathWasCutIsNotLeftBehind) {
   EXPECT_EQ(Parse({"--config", file.c_str()}).config->data_dir, folder + "/a#b");
 }
 
+TEST(ServeOptions, GrpcServerIsAcceptedButIsNotInTheHelp) {
+  const std::string file = Written("grpc.conf", "grpc-server = library\n");
+  EXPECT_TRUE(Parse({"--config", file.c_str()}).config.has_value());
+  EXPECT_TRUE(Parse({"--grpc-server", "builtin"}).config.has_value());
+  ::testing::internal::CaptureStdout();
+  Parse({"--help"});
+  const std::string help = ::testing::internal::GetCapturedStdout();
+  EXPECT_NE(help.find("--http-hosts"), std::string::npos);
+  EXPECT_EQ(help.find("--grpc-server"), std::string::npos);
+}
+
 TEST(ServeOptions, TheDocumentedFileIsValid) {
   std::ifstream page("docs/settings.md");
   const std::string text{std::istreambuf_iterator<char>(page), std::istreambuf_iterator<char>()};

@@ -113,8 +113,7 @@ ServeSetting FreeText(std::string name, const std::string& form, const TextField
             return absl::OkStatus();
           },
           .write = [field](ServeConfig config) -> std::string { return field(config); },
-          .holds_text = true,
-          .was_in_first_version = false};
+          .holds_text = true};
 }
 
 // One of the words in `form`, such as "on|off", in any case.
@@ -246,22 +245,16 @@ std::vector<ServeSetting> Identity() {
           std::move(node_id)};
 }
 
-ServeSetting AddedLater(ServeSetting setting) {
-  setting.was_in_first_version = false;
-  return setting;
-}
-
 ServeSetting ClientAddressSetting() {
-  return AddedLater(Text("advertise-client", "HOST:PORT", &ServeConfig::advertise_client,
-                         CheckClientAddress,
-                         "Address at which clients reach this node's gRPC port. The libraries "
-                         "then go straight to it for the queues that it leads"));
+  return Text("advertise-client", "HOST:PORT", &ServeConfig::advertise_client, CheckClientAddress,
+              "Address at which clients reach this node's gRPC port. The libraries "
+              "then go straight to it for the queues that it leads");
 }
 
 ServeSetting ZoneSetting() {
-  return AddedLater(Text("zone", "NAME", &ServeConfig::zone, CheckZone,
-                         "The node's rack or availability zone. With fewer replicas than nodes, "
-                         "each shard is spread over the zones"));
+  return Text("zone", "NAME", &ServeConfig::zone, CheckZone,
+              "The node's rack or availability zone. With fewer replicas than nodes, "
+              "each shard is spread over the zones");
 }
 
 std::vector<ServeSetting> Addresses() {
@@ -315,21 +308,15 @@ std::vector<ServeSetting> Addresses() {
           "Further names that HTTP clients may send as the Host, such as that of a proxy. "
           "*.example.com covers a domain, and * every name",
       .read = ReadHttpHosts,
-      .write = [](const ServeConfig& config) { return absl::StrJoin(config.http_hosts, ","); },
-      .was_in_first_version = false};
+      .write = [](const ServeConfig& config) { return absl::StrJoin(config.http_hosts, ","); }};
   return {std::move(listen),
           Text("advertise", "HOST:PORT", &ServeConfig::advertise, CheckAdvertise,
                "Address at which the other nodes reach this one. Default: the address on which it "
                "listens. A node of a cluster that listens on all interfaces needs it"),
-          ClientAddressSetting(),
-          ZoneSetting(),
-          std::move(initial_cluster),
-          std::move(join),
-          std::move(beanstalk),
-          std::move(http),
-          std::move(http_hosts),
-          OneWordOf("grpc-server", "builtin|library", &ServeConfig::grpc_server,
-                    "Has no effect. library logs a warning")};
+          ClientAddressSetting(), ZoneSetting(), std::move(initial_cluster), std::move(join),
+          std::move(beanstalk), std::move(http), std::move(http_hosts),
+          // It has no effect, but the manual of 0.5.0 lists it.
+          OneWordOf("grpc-server", "builtin|library", &ServeConfig::grpc_server, "")};
 }
 
 ServeSetting ReplicasSetting() {
@@ -361,9 +348,9 @@ std::vector<ServeSetting> Storage() {
              return absl::OkStatus();
            },
            .write = SyncText},
-          AddedLater(Switch("test-clock", &ServeConfig::test_clock,
-                            "For tests: let the parent process advance the time through standard "
-                            "input. Needs an empty data directory, which cannot be used again"))};
+          Switch("test-clock", &ServeConfig::test_clock,
+                 "For tests: let the parent process advance the time through standard "
+                 "input. Needs an empty data directory, which cannot be used again")};
 }
 
 absl::Status ReadMemorySetting(const std::string& text, ServeConfig* config) {
@@ -391,8 +378,7 @@ ServeSetting MemorySetting() {
           .write = [](const ServeConfig& config) -> std::string {
             if (!config.memory_bytes.has_value()) return "auto";
             return *config.memory_bytes == 0 ? "none" : SizeText(*config.memory_bytes);
-          },
-          .was_in_first_version = false};
+          }};
 }
 
 ServeSetting NotingExplicit(bool ServeConfig::*is_explicit, ServeSetting setting) {
@@ -449,18 +435,17 @@ std::vector<ServeSetting> Limits() {
       Size("snapshot-bytes-per-second", &ServeConfig::snapshot_bytes_per_second,
            {64 << 10, 64 * kGiB},
            "How fast to send the state to a node that is far behind, or that a shard moves to"),
-      AddedLater(Size(
-          "log-bytes-per-second", &ServeConfig::log_bytes_per_second, {0, 64 * kGiB},
-          "Slows the log down to this rate, to imitate a slow disk in benchmarks. 0: no limit")),
+      Size("log-bytes-per-second", &ServeConfig::log_bytes_per_second, {0, 64 * kGiB},
+           "Slows the log down to this rate, to imitate a slow disk in benchmarks. 0: no limit"),
       NumberSetting("loops", &ServeConfig::loops, {0, 256},
                     "Number of threads that run shards and serve gRPC and HTTP. 0: half the "
                     "cores, from 1 to 16"),
-      AddedLater(NumberSetting("flushers", &ServeConfig::flushers, {0, 8},
-                               "Number of threads that write a flush to the state store, up to 8. "
-                               "0: one for every four cores, but no more than 4")),
-      AddedLater(NumberSetting("compactions", &ServeConfig::compactions, {0, 6},
-                               "Number of the state store's compactions that run at the same "
-                               "time, up to 6. 0: one for every four cores, but no more than 4")),
+      NumberSetting("flushers", &ServeConfig::flushers, {0, 8},
+                    "Number of threads that write a flush to the state store, up to 8. "
+                    "0: one for every four cores, but no more than 4"),
+      NumberSetting("compactions", &ServeConfig::compactions, {0, 6},
+                    "Number of the state store's compactions that run at the same "
+                    "time, up to 6. 0: one for every four cores, but no more than 4"),
       std::move(log_level)};
 }
 
@@ -615,7 +600,6 @@ std::vector<ServeSetting> PushServeSettings() {
                    "addresses must be listed too. none: no address at all",
            .read = ReadPushAllow,
            .write = [](const ServeConfig& config) { return config.push_allow; },
-           .was_in_first_version = false,
            .is_list = true},
           FreeText("push-ca", "FILE", &ServeConfig::push_ca,
                    "CAs that sign the certificates of push receivers, besides those of the system"),
@@ -628,8 +612,7 @@ std::vector<ServeSetting> PushServeSettings() {
            .help = "Send pushes through this HTTP proxy, such as http://proxy.example.com:3128",
            .read = ReadPushProxy,
            .write = [](const ServeConfig& config) { return config.push_proxy; },
-           .holds_text = true,
-           .was_in_first_version = false},
+           .holds_text = true},
           FreeText("push-proxy-credentials-file", "FILE", &ServeConfig::push_proxy_credentials_file,
                    "A file with USER:PASSWORD for --push-proxy"),
           {.name = "push-no-proxy",
@@ -638,7 +621,6 @@ std::vector<ServeSetting> PushServeSettings() {
                    "addresses and ranges",
            .read = ReadPushNoProxy,
            .write = [](const ServeConfig& config) { return config.push_no_proxy; },
-           .was_in_first_version = false,
            .is_list = true},
           Switch("push-proxy-by-name", &ServeConfig::push_proxy_by_name,
                  "Give the proxy a receiver's name instead of the address that the node has "
@@ -648,8 +630,7 @@ std::vector<ServeSetting> PushServeSettings() {
            .help = "Where receivers of IronMQ's push queues send their acknowledgements. Default: "
                    "this node's HTTP port. Behind a load balancer, set it to that URL",
            .read = ReadPushBaseUrl,
-           .write = [](const ServeConfig& config) { return config.push_base_url; },
-           .was_in_first_version = false}};
+           .write = [](const ServeConfig& config) { return config.push_base_url; }}};
 }
 
 // Terraform and KEDA need a queue's URL to have exactly two path segments, so it has no path.
@@ -689,35 +670,34 @@ absl::Status ReadSqsMaxDelay(const std::string& text, ServeConfig* config) {
 
 std::vector<ServeSetting> SqsServeSettings() {
   ServeSetting listen =
-      AddedLater(Text("listen-sqs", "ADDRESS", &ServeConfig::listen_sqs, CheckOptionalListener,
-                      "HOST:PORT or unix:PATH for the API of Amazon SQS, or none"));
+      Text("listen-sqs", "ADDRESS", &ServeConfig::listen_sqs, CheckOptionalListener,
+           "HOST:PORT or unix:PATH for the API of Amazon SQS, or none");
   listen.holds_text = true;
-  return {std::move(listen),
-          FreeText("sqs-key-file", "FILE[,OLD]", &ServeConfig::sqs_key_file,
-                   "The key from which the secrets of SQS clients are derived: the output of "
-                   "openssl rand -hex 32. Give every node the same one"),
-          {.name = "sqs-public-url",
-           .form = "URL",
-           .help = "The scheme and host in the URLs of queues. Default: those of each request",
-           .read = ReadSqsPublicUrl,
-           .write = [](const ServeConfig& config) { return config.sqs_public_url; },
-           .was_in_first_version = false},
-          AddedLater(Text("sqs-region", "NAME", &ServeConfig::sqs_region, CheckSqsRegion,
-                          "The region in the ARNs of queues")),
-          AddedLater(Text("sqs-account", "DIGITS", &ServeConfig::sqs_account, CheckSqsAccount,
-                          "The account in the URLs and ARNs of queues")),
-          {.name = "sqs-max-delay",
-           .form = "DURATION",
-           .help = "The longest DelaySeconds that SQS clients may ask for, up to 3650d. Above 15m, "
-                   "a delay must end before the queue's retention does",
-           .read = ReadSqsMaxDelay,
-           .write =
-               [](const ServeConfig& config) { return absl::FormatDuration(config.sqs_delay_max); },
-           .was_in_first_version = false},
-          AddedLater(Switch("sqs-unenforced-attributes", &ServeConfig::sqs_unenforced_attributes,
-                            "Store and return Policy, KmsMasterKeyId and SqsManagedSseEnabled, for "
-                            "tools such as Terraform. They have no effect: no policy is enforced, "
-                            "and nothing is encrypted"))};
+  return {
+      std::move(listen),
+      FreeText("sqs-key-file", "FILE[,OLD]", &ServeConfig::sqs_key_file,
+               "The key from which the secrets of SQS clients are derived: the output of "
+               "openssl rand -hex 32. Give every node the same one"),
+      {.name = "sqs-public-url",
+       .form = "URL",
+       .help = "The scheme and host in the URLs of queues. Default: those of each request",
+       .read = ReadSqsPublicUrl,
+       .write = [](const ServeConfig& config) { return config.sqs_public_url; }},
+      Text("sqs-region", "NAME", &ServeConfig::sqs_region, CheckSqsRegion,
+           "The region in the ARNs of queues"),
+      Text("sqs-account", "DIGITS", &ServeConfig::sqs_account, CheckSqsAccount,
+           "The account in the URLs and ARNs of queues"),
+      {.name = "sqs-max-delay",
+       .form = "DURATION",
+       .help = "The longest DelaySeconds that SQS clients may ask for, up to 3650d. Above 15m, "
+               "a delay must end before the queue's retention does",
+       .read = ReadSqsMaxDelay,
+       .write =
+           [](const ServeConfig& config) { return absl::FormatDuration(config.sqs_delay_max); }},
+      Switch("sqs-unenforced-attributes", &ServeConfig::sqs_unenforced_attributes,
+             "Store and return Policy, KmsMasterKeyId and SqsManagedSseEnabled, for "
+             "tools such as Terraform. They have no effect: no policy is enforced, "
+             "and nothing is encrypted")};
 }
 
 }  // namespace

@@ -17,15 +17,13 @@ namespace holdfast {
 struct ServeSetting {
   std::string name;  // of the flag without its dashes, and of the key in a file
   std::string form;  // of the values, for the help
-  std::string help;
+  std::string help;  // empty: the help and the manual leave the setting out
   // Takes the value over. INVALID_ARGUMENT, with the value and the reason, if it is none.
   std::function<absl::Status(const std::string& text, ServeConfig* config)> read;
   // The value as `read` takes it; "": there is none.
   std::function<std::string(const ServeConfig& config)> write;
   // Values are paths, which may contain any character.
   bool holds_text = false;
-  // Version 0.1.0 had the setting, and may have read only a part of such a value.
-  bool was_in_first_version = true;
   // The flag may stand without a value, which means yes.
   bool is_switch = false;
   // The flag may be repeated, and `read` gets one value on each line.

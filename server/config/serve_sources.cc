@@ -29,19 +29,9 @@ bool HoldsNode(const std::string& directory) {
 
 // Version 0.1.0 read only a part of some paths. A node that has its data where that led must not
 // begin again on an empty directory.
-absl::Status CheckReadBefore(const ConfigEntry& entry, const ServeSetting& setting,
-                             const std::string& where, std::vector<std::string>* warnings) {
-  if (!setting.was_in_first_version) return absl::OkStatus();
+absl::Status CheckDataDirReadBefore(const ConfigEntry& entry, const std::string& where) {
   const std::string before = ValueAsReadBefore(entry);
-  ServeConfig unused;
-  if (before == entry.value || !setting.read(before, &unused).ok()) return absl::OkStatus();
-  if (setting.name != "data-dir") {
-    warnings->push_back(absl::StrCat(where, ": ", entry.key, " is '", Printable(entry.value),
-                                     "'; earlier versions read '", Printable(before),
-                                     "'. To silence this warning, put quotes around the value."));
-    return absl::OkStatus();
-  }
-  if (HoldsNode(entry.value) || !HoldsNode(before)) return absl::OkStatus();
+  if (before.empty() || HoldsNode(entry.value) || !HoldsNode(before)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(where, ": data-dir is '", Printable(entry.value),
                    "', which has no data of a node, but earlier versions read '", Printable(before),
@@ -65,6 +55,7 @@ ServeSources::ServeSources() : app_(kAbout, "holdfast serve") {
   for (Flag& flag : flags_) {
     flag.option = Add(flag.setting->name, &flag.value, flag.setting->help);
     flag.option->type_name(flag.setting->form);
+    if (flag.setting->help.empty()) flag.option->group("");
     if (flag.setting->is_list) flag.option->multi_option_policy(CLI::MultiOptionPolicy::Join);
     if (flag.setting->is_switch) {
       // CLI11 would take the default for the value of a bare flag.
@@ -143,8 +134,7 @@ absl::Status ServeSources::TakeEntry(const ConfigEntry& entry, const std::string
         absl::StrCat(status.message(), "; put the comment on its own line"));
   }
   RETURN_IF_ERROR(status);
-  return flag->setting->holds_text ? CheckReadBefore(entry, *flag->setting, where, &warnings_)
-                                   : absl::OkStatus();
+  return entry.key == "data-dir" ? CheckDataDirReadBefore(entry, where) : absl::OkStatus();
 }
 
 std::string ServeSources::Command() const {

@@ -41,8 +41,6 @@ class ServeSources {
   // looked at.
   absl::StatusOr<ServeConfig> Read();
 
-  // After Read: about values that earlier versions read differently.
-  const std::vector<std::string>& warnings() const { return warnings_; }
   // After Read: the command that means the same without environment and file.
   std::string Command() const;
 
@@ -65,7 +63,6 @@ class ServeSources {
   bool check_ = false;
   ServeConfig config_;
   std::set<std::string> told_;  // names of settings
-  std::vector<std::string> warnings_;
 };
 
 }  // namespace holdfast
