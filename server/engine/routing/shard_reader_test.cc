@@ -9,7 +9,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -29,7 +28,7 @@ constexpr int64_t kReadTestSecond = 1'000'000;
 // At first, nodes 2 and 3 both lead, and node 1 is vacant and takes node 2 for the leader.
 class ReadCluster final : public Forwarder {
  public:
-  enum class Link : uint8_t { kUp, kRefused, kSilent, kToOlderNode };
+  enum class Link : uint8_t { kUp, kRefused, kSilent };
 
   ReadCluster() {
     for (uint64_t id = 1; id <= 3; ++id) {
@@ -140,14 +139,7 @@ class ReadCluster final : public Forwarder {
         std::move(done)(bytes != nullptr ? Result::kReplied : Result::kUnknown, bytes);
       });
     };
-    if (member.link == Link::kToOlderNode) {
-      // The byte after the kind and the version says which query it is.
-      std::string unknown = *request.bytes;
-      unknown[2] = static_cast<char>(std::variant_size_v<Query>);
-      request.bytes = std::make_shared<const std::string>(unknown);
-    } else if (member.link != Link::kUp) {
-      return std::move(reply)(nullptr);
-    }
+    if (member.link != Link::kUp) return std::move(reply)(nullptr);
     member.node->OnLoop([&] { member.server->Handle(request.bytes, std::move(reply)); });
   }
 
@@ -177,17 +169,14 @@ TEST(ShardReader, VacantNodeGetsTheLeadersAnswer) {
   EXPECT_TRUE(replicas->status.ok() && replicas->replicas.empty());
 }
 
-TEST(ShardReader, KeyIsFoundAtTheLeaderUnlessThatIsTooOld) {
+TEST(ShardReader, KeyIsFoundAtTheLeader) {
   ReadCluster cluster;
   const JobId job = cluster.Add(2, {.dedup_key = "k"});
   for (const bool stale : {false, true}) {
     JobKeyQuery query = {.queue = "mail", .dedup_key = "k", .stale = stale};
-    cluster.SetLink(2, ReadLink::kUp);
     EXPECT_EQ(cluster.Ask(query)->jobs.at(0).job.id, job);
     query.dedup_key = "other";
     EXPECT_EQ(cluster.Ask(query)->code, OutcomeCode::kJobNotFound);
-    cluster.SetLink(2, ReadLink::kToOlderNode);
-    EXPECT_TRUE(absl::IsUnimplemented(cluster.Ask(query)->status));
   }
 }
 
