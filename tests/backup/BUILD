@@ -145,7 +145,6 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = "outbox_test.py",
     tags = ["no-tsan"],
@@ -223,7 +222,6 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = "push_test.py",
     tags = ["no-tsan"],
@@ -239,7 +237,6 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = "series_test.py",
     tags = ["no-tsan"],

@@ -536,15 +536,6 @@ class Groups(Case):
         self.lab.run("backup", *restore)
         self.assertEqual(ready(), [1200, 1])
 
-    def test_cluster_of_a_lower_level_refuses_groups(self) -> None:
-        old = self.lab.start("old", "--shards", "1").wait_ready()
-        old.enqueue("tenants", {"group": "acme"})
-        self.lab.back_up(old, "backup")
-        low = self.lab.restore(RECORDED, "low")
-        self.refused("needs feature level 6", "restore", "backup", "--endpoint", low.address,
-                     "--queue", "tenants")
-        self.assertFalse(low.call("ListQueues", prefix="tenants").queues)
-
 
 if __name__ == "__main__":
     print(f"HOLDFAST_SEED={SEED}", flush=True)

@@ -17,7 +17,6 @@ from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
-RECORDED = os.path.abspath("server/services/backup/testdata/corpus/format1.hfb")
 
 
 def follow_up(queue, body, **fields):
@@ -264,16 +263,6 @@ class Batches(Case):
         wait_until(lambda: len(bodies(server, "reports")) == 2)
         self.assertIn("without the follow-ups", self.restore(server, "backup", "rows")[1])
         self.assertEqual([job.batch for job in jobs_of(server, "rows")], ["open", "", "", "", ""])
-
-    def test_cluster_of_a_lower_level_refuses_batches_and_is_backed_up(self):
-        low = self.lab.restore(RECORDED, "low")
-        old = self.lab.start("small", "--shards", "1").wait_ready()
-        self.add(old, "open", b"1")
-        self.lab.back_up(old, "small-backup")
-        # New batches are strict, which needs level 7.
-        self.assertIn("feature level 7", self.restore(low, "small-backup", "rows", code=1)[1])
-        self.assertEqual(bodies(low, "rows"), [])
-        self.assertLess(self.lab.back_up(low, "low-backup")["feature_level"], 6)
 
 
 if __name__ == "__main__":

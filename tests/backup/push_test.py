@@ -15,8 +15,6 @@ from tests.harness.ports import reserve_address
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
-
 
 class Receiver(http.server.ThreadingHTTPServer):
     """Answers as STATUSES says, or else 200, and keeps each request's path and headers."""
@@ -139,11 +137,7 @@ class PushBackups(unittest.TestCase):
 
     def test_a_restore_by_queue_brings_the_settings_and_skips_earlier_recipients(self) -> None:
         command = ("backup", "restore", self.backup, "--queue", "q")
-        node, _ = self.restore("old", OLD_BACKUP)
-        self.assertIn("level 6", node.cli(*command, codes=[1]).stderr)
-        self.assertIn("QUEUE_NOT_FOUND", node.text("queue get q", code=1))
-
-        node.text("cluster upgrade")
+        node = self.start()
         warnings = node.cli(*command).stderr
         self.assertIn("by surprise: q.", warnings)
         self.assertNotIn("lose their push statuses", warnings)

@@ -18,7 +18,7 @@ from tests.harness.ports import ANY_PORT
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
-OLD_LEVEL = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb").absolute()
+OLD_BACKUP = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb").absolute()
 FLAGS = ("--shards", "2", "--listen-http", ANY_PORT)
 
 
@@ -66,7 +66,7 @@ class OneNode(unittest.TestCase):
     def test_keep_spares_backups_that_the_new_one_does_not_replace(self) -> None:
         consistent = self.kept / self.keep(1)
         shutil.copy(consistent, self.kept / "holdfast-29990101T000000Z.hfb")
-        shutil.copy(OLD_LEVEL, self.kept / "holdfast-20200101T000000Z.hfb")  # another cluster
+        shutil.copy(OLD_BACKUP, self.kept / "holdfast-20200101T000000Z.hfb")  # another cluster
         (self.kept / "holdfast-20210101T000000Z.hfb").touch()
         _, warnings = self.lab.run("backup", "create", "kept", "--keep=1", "--stale",
                                    "--endpoint", self.node.address, "--timeout", PATIENCE_S)
@@ -93,7 +93,7 @@ class OneNode(unittest.TestCase):
     def test_only_a_whole_backup_of_this_cluster_counts(self) -> None:
         self.lab.back_up(self.node, "stale", "--stale")
         self.assertIn("--stale", self.record("stale", code=1))
-        self.assertIn("another cluster", self.record(OLD_LEVEL, code=1))
+        self.assertIn("another cluster", self.record(OLD_BACKUP, code=1))
         backup = self.lab.back_up(self.node, "whole", "--no-record")
         shutil.copytree(self.lab.folder / "whole", self.lab.folder / "cut")
         os.truncate(self.lab.folder / "cut/shard-0001.hfb", 20)
@@ -113,12 +113,6 @@ class OneNode(unittest.TestCase):
             self.assertEqual(self.node.crash().last_backup(), expected)
             self.record("backup")
             self.assertEqual(self.node.last_backup(), expected or start)
-
-    def test_old_level_stores_nothing(self) -> None:
-        self.lab.run("backup", "restore", OLD_LEVEL, "--data-dir", "old")
-        old = self.lab.start("old", listen_http=ANY_PORT).wait_ready()
-        self.assertEqual(start_of(self.lab.back_up(old, "backup")), old.last_backup())
-        self.assertFalse((old.data / "last_backup.json").exists())
 
 
 class ThreeNodes(unittest.TestCase):

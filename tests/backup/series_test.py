@@ -9,7 +9,6 @@ import grpc
 from tests.backup.lab import Lab
 
 BINARY = os.path.abspath(sys.argv.pop(1))
-OLD_BACKUP = os.path.abspath("server/services/backup/testdata/corpus/format1.hfb")
 
 
 def send(server, sequence, code=0):
@@ -29,14 +28,6 @@ class Series(unittest.TestCase):
             self.assertIn("OUTCOME_FORGOTTEN", send(server, 1, code=1).stderr)
             self.assertNotEqual(send(server, 8).stdout, job)
             self.assertEqual(len(server.jobs("q")), 3)
-
-    def test_level_5_refuses_a_series_until_the_upgrade(self):
-        server = self.enterContext(Lab(BINARY)).restore(OLD_BACKUP, "old")
-        server.cli("cluster", "upgrade", "--level", 5)
-        self.assertIn("FEATURE_LEVEL_TOO_LOW", send(server, 1, code=1).stderr)
-        server.cli("cluster", "upgrade")
-        send(server, 1)
-        self.assertEqual(len(server.jobs("q")), 1)
 
 
 class Slots(unittest.TestCase):

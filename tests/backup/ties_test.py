@@ -1,8 +1,6 @@
 """Backups, restores and recoveries of strict batches, waiting cancels and jobs that met a limit.
 
     ties_test.py HOLDFAST [CLASS]
-
-With HOLDFAST_RELEASED set to a binary of feature level 6, it also restores into that version.
 """
 
 import os
@@ -16,7 +14,6 @@ from tests.harness import overlap
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
-RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
 HOUR = {"seconds": 3600}
 BURIED = v1.JOB_STATE_BURIED
 LARGE = bytes(500)
@@ -174,17 +171,6 @@ class Ties(Case):
         self.restore(new, "small")
         self.assertEqual([body for body, _ in members(new, "small")],
                          [b"fits", b"waits", LARGE + b"waits", LARGE])
-
-    @unittest.skipUnless(RELEASED, "HOLDFAST_RELEASED is not set")
-    def test_older_node_gets_no_queue_whose_rules_it_would_drop(self) -> None:
-        self.back_up()
-        old = self.enterContext(Server(RELEASED, "--shards", "1"))
-        if old.stubs[2].GetCluster(v1.GetClusterRequest()).feature_level != 6:
-            self.skipTest("that binary is not of feature level 6")
-        for queue in ("strict", "cancels"):
-            self.assertIn("needs feature level 7", self.restore(old, queue, code=1))
-        self.assertEqual(list(old.call("ListQueues").queues), [])
-        self.restore(old, "plain")
 
 
 class Limits(Case):

@@ -1,18 +1,11 @@
-"""Travelling jobs arrive exactly once through faults: outbox_test.py HOLDFAST
-
-With HOLDFAST_RELEASED set to a binary of feature level 5, it also tests a cluster of two versions.
-"""
+"""Travelling jobs arrive exactly once through faults: outbox_test.py HOLDFAST"""
 
 import glob
 import itertools
-import os
 import pathlib
 import sys
 import unittest
-from collections.abc import Callable
 from typing import Any
-
-import grpc
 
 from tests.api.contract.calls import DAY_S, HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
@@ -20,10 +13,9 @@ from tests.api.contract.stubs import v1
 from tests.harness import overlap
 from tests.harness.ports import reserve_address
 from tests.harness.process import temporary_folder
-from tests.harness.wait import PATIENCE_S, wait_until
+from tests.harness.wait import wait_until
 
 HOLDFAST = sys.argv.pop(1)
-RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
 FLAGS = ("--shards=2", "--max-hot-jobs=1000")
 FOLLOW_UPS = 1500  # More than fit in memory, or in one transfer.
 MOVED = 20
@@ -181,53 +173,6 @@ class Travels(OutboxTest):
         self.check_each_arrives_once(node)
         # It is kept for a day.
         self.assertEqual(self.call("GetBatch", queue=self.source, name="ended").done, 1)
-
-
-@unittest.skipUnless(RELEASED, "HOLDFAST_RELEASED is not set")
-class TwoVersions(OutboxTest):
-    def refusal(self, call: Callable[..., Any], request: Any) -> Any:
-        with self.assertRaises(grpc.RpcError) as refused:
-            call(request, timeout=PATIENCE_S)
-        return refused.exception
-
-    def test_everything_is_refused_clearly_until_the_upgrade(self) -> None:
-        nodes = self.enterContext(Nodes(RELEASED, 3, "--shards=2"))
-        if nodes[0].stubs[2].GetCluster(v1.GetClusterRequest()).feature_level != 5:
-            self.skipTest("that binary is not of feature level 5")
-        self.node, old = nodes[0], nodes[1]
-        self.node.binary = os.path.abspath(HOLDFAST)
-        self.node.restart().wait_ready()
-        queue = self.queue_in(0, "q")
-        calls = {"Complete": {"lease": self.lease(queue),
-                              "follow_ups": [{"queue": "r", "job": {}}]},
-                 "Enqueue": {"queue": queue, "jobs": [{}], "batch": {"name": "b"}},
-                 "UpdateQueue": {"queue": {"name": queue, "dead_letter_queue": "dead"},
-                                 "update_mask": {"paths": ["dead_letter_queue"]}}}
-        # The leader refuses, in the words of its own version.
-        for leader in (1, 2):
-            lead(nodes[leader - 1], leader, 0)
-            for method, fields in calls.items():
-                error = self.refusal(getattr(self.node.stubs[0], method),
-                                     getattr(v1, method + "Request")(**fields))
-                self.assertRegex(error.details(),
-                                 "needs feature level 6.*(cluster upgrade|start a newer version)")
-        error = self.refusal(old.stubs[0].Complete, v1.CompleteRequest(**calls["Complete"]))
-        self.assertEqual(error.code(), grpc.StatusCode.UNIMPLEMENTED)
-        self.assertEqual((self.counts(queue).ready, self.counts(queue).reserved), (0, 1))
-
-        move = ("jobs", "move", "--queue", "m", "--state", "ready", "--yes")
-        self.call("Enqueue", queue="m", jobs=[{}])
-        self.assertIn("level 6", self.node.cli(*move, "--to-origin", codes=range(1, 256)).stderr)
-        self.assertIn("level 6", self.node.cli(*move, "--to", "n").stderr)
-        self.assertEqual(self.counts("n").ready, 1)
-
-        for node in nodes.nodes[1:]:
-            node.binary = self.node.binary
-            node.restart().wait_ready()
-        wait_until(lambda: self.node.cli("cluster", "upgrade"), ignore=AssertionError)
-        for method, fields in calls.items():
-            self.call(method, **fields)
-        self.assertEqual((self.take("r").queue, self.take(queue).batch), ("r", "b"))
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ ALL = (MACHINE, *AFTER_PACKAGING)
 
 def run(check: Suite, checkout: Checkout, paths: dict[str, pathlib.Path]) -> None:
     """Raises ReleaseError at the first command that fails. `paths` has the shipped files."""
-    for words, variables in check.calls(paths, list(RELEASED)):
+    for words, variables in check.calls(paths, list(RELEASED)[-1]):
         try:
             checkout.run(*words, **variables)
         except ReleaseError as error:

@@ -106,10 +106,8 @@ class ReleaseTest(unittest.TestCase):
         calls = self.calls.read_text().splitlines()
         self.assertEqual({call.split()[0] for call in calls}, {*CHECKERS, "npm"})
         self.assertLessEqual({
-            "tools/test", "tools/test --more", "tools/test --long", "tools/upgrade-test 1b7bee64",
-            "tools/upgrade-test 6c0bdf0d", "tools/upgrade-test c56b3f28",
-            "tools/upgrade-test 93b7406d", "tools/upgrade-test 12edf0c5",
-            "tools/upgrade-test 77bc0dfb", "tools/test --only mutants",
+            "tools/test", "tools/test --more", "tools/test --long",
+            "tools/upgrade-test 77bc0dfb on built-amd64", "tools/test --only mutants",
             "tools/test-arm64 built-arm64 built-amd64", "tests/clients/first_job FOLDER",
             "npm --prefix client/node run test:git on built-amd64"}, set(calls))
         names = {file.name for file in folder.iterdir()} - {"SHA256SUMS"}
@@ -155,7 +153,7 @@ class ReleaseTest(unittest.TestCase):
     def test_failure_or_change_during_a_check_leaves_no_folder(self):
         for when, action, cause in [
             ("tools/releasing/machine", "exit 1", "`machine` did not pass"),
-            ("tools/upgrade-test 6c0bdf0d", "exit 2", "`upgrades` did not pass"),
+            ("tools/upgrade-test 77bc0dfb", "exit 2", "`upgrades` did not pass"),
             ("tools/test", "kill $PPID", "interrupted"),
             ("tests/clients/first_job FOLDER", 'touch "$1/stray"', "packages changed"),
             ("tools/test", "git commit -q --allow-empty -m later", "no longer at commit"),

@@ -106,7 +106,8 @@ class Runner:
         binary = self._inputs.get("tested" if "tested" in suite.inputs() else "holdfast")
         shared = {"HOLDFAST_BIN": str(binary)} if binary else {}
         passed = True
-        for number, (words, variables) in enumerate(suite.calls(self._inputs, list(RELEASED)), 1):
+        calls = suite.calls(self._inputs, list(RELEASED)[-1])
+        for number, (words, variables) in enumerate(calls, 1):
             # The main thread needs a moment to notice a Ctrl-C that ended the previous command.
             if self._stopped.wait(0.02):
                 return False

@@ -12,8 +12,8 @@ from tools.suites.needs import NEEDS
 PATH = "tests/suites.toml"
 TIERS = ("main", "more", "long", "release")
 SHIPPED = frozenset({"amd64", "arm64", "packages"})
-_INPUTS = SHIPPED | {"tested", "holdfast", "static", "tuned", "release", "previous", "parsers",
-                     "jobs", "scratch"}
+_INPUTS = SHIPPED | {"tested", "holdfast", "static", "tuned", "previous", "parsers", "jobs",
+                     "scratch"}
 _REQUIRED, _LISTS = {"tier", "subject", "command"}, {"needs", "covers", "beside"}
 
 
@@ -47,20 +47,19 @@ class Suite:
         return any(f"{file}/".startswith(prefixes) for file in files)
 
     def calls(self, inputs: Mapping[str, object],
-              releases: Sequence[str]) -> Iterator[tuple[list[str], dict[str, str]]]:
+              previous: str) -> Iterator[tuple[list[str], dict[str, str]]]:
         """Yields each command's arguments and variables. A list becomes several arguments."""
+        values = {**inputs, "previous": previous}
         for command in self.commands:
-            for release in releases if "{release}" in command else releases[-1:]:
-                values = {**inputs, "release": release, "previous": releases[-1]}
-                words: list[str] = []
-                for word in command.split():
-                    value = values.get(word[1:-1]) if word.startswith("{") else None
-                    words += value if isinstance(value, list) else [word.format_map(values)]
-                variables = {}
-                while re.match(r"[A-Z_]+=", words[0]):
-                    name, _, text = words.pop(0).partition("=")
-                    variables[name] = text
-                yield words, variables
+            words: list[str] = []
+            for word in command.split():
+                value = values.get(word[1:-1]) if word.startswith("{") else None
+                words += value if isinstance(value, list) else [word.format_map(values)]
+            variables = {}
+            while re.match(r"[A-Z_]+=", words[0]):
+                name, _, text = words.pop(0).partition("=")
+                variables[name] = text
+            yield words, variables
 
 
 def _suite(name: str, row: dict[str, Any], earlier: Iterable[str]) -> Suite:

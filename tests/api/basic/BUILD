@@ -18,7 +18,6 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//proto/holdfast/basic/v1:basic_descriptor_set.pb",
         "//proto/holdfast/basic/v1:sources",
         "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
         "//tests/data:level9/killed.tar.xz",
     ],
     main = name + ".py",

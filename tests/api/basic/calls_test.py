@@ -15,7 +15,6 @@ from tests.harness.process import run, temporary_folder
 from tests.harness.wait import PATIENCE_S
 
 MIB = 1 << 20
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 # A well-formed key of the full API.
 WORK_STREAM_KEY = base64.urlsafe_b64encode(bytes(16) + b"\x01\x81" + b"\x80" * 7 + b"\x40\x00")
 
@@ -23,15 +22,6 @@ WORK_STREAM_KEY = base64.urlsafe_b64encode(bytes(16) + b"\x01\x81" + b"\x80" * 7
 class Calls(unittest.TestCase):
     def setUp(self) -> None:
         self.node = BasicNode(self).wait_ready()
-
-    def test_an_old_feature_level_takes_jobs_and_tells_workers_of_the_upgrade(self) -> None:
-        data = f"{self.enterContext(temporary_folder())}/data"
-        run(HOLDFAST, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = BasicNode(self, data_dir=data, shards=None).wait_ready()
-        job_id = node.add(queue="new")
-        self.assertRegex(node.refusal("Reserve", queues=["new"]), "level 9.*cluster upgrade")
-        node.text("cluster upgrade")
-        self.assertEqual(str(node.worker(queues=["new"]).take().id), job_id)
 
     def test_a_job_arrives_whole_and_leaves_its_result(self) -> None:
         node = self.node

@@ -7,7 +7,7 @@ from typing import Any
 
 from tests.api.guards.terminal import type_line
 from tests.api.http.http_node import HOLDFAST, Node
-from tests.api.manage.managed_node import start_level_5
+from tests.api.manage.managed_node import start_level_9
 from tests.harness.process import Process
 
 LATE = ("enqueue", "q", "x", "--delay", "2h", "--ttl", "1h")
@@ -177,8 +177,7 @@ class QueueTest(DefaultsCase):
 
 class OldLevelTest(unittest.TestCase):
     def test_guard_only_warns_while_a_kick_and_a_full_queue_are_safe(self) -> None:
-        node = start_level_5(self)
-        node.cli("cluster", "upgrade", "--level", 9)
+        node = start_level_9(self)
         self.assertRegex(node.cli(*LATE).stderr, r"warning: .*\[delay_beyond_ttl\]")
         self.assertEqual(node.ask("kick", "q"), {"kicked": 0})
         node.cli("queue", "set", "q", "--max-jobs", 1)

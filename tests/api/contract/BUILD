@@ -76,10 +76,7 @@ holdfast_python_test(
     size = "medium",
     srcs = [":helpers"],
     args = ["$(rootpath //server:holdfast)"],
-    data = [
-        "//server:holdfast",
-        "//tests/data:level7/killed.tar.xz",
-    ],
+    data = ["//server:holdfast"],
     main = "edit_faults_test.py",
 )
 

@@ -14,7 +14,6 @@ from tests.api.contract.calls import HOUR, Caller, lead
 from tests.api.contract.nodes import Node, Nodes
 from tests.api.contract.stubs import v1
 from tests.harness import overlap
-from tests.harness.process import run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
 HOLDFAST = sys.argv.pop(1)
@@ -132,27 +131,6 @@ class EditFaults(unittest.TestCase):
         self.assertEqual(log_of(worker, lease), "")
         worker.call("Touch", leases=[lease], log="second")
         wait_until(lambda: log_of(reader, lease) == "second")
-
-    def test_level_7_has_logs_but_rejects_an_edit_until_the_upgrade(self) -> None:
-        folder = self.enterContext(temporary_folder())
-        run("tar", "-xf", "tests/data/level7/killed.tar.xz", "-C", folder)
-        node = self.enterContext(Node(HOLDFAST, data_dir=f"{folder}/1"))
-        caller = Caller([node])
-        lease = caller.lease("edits")
-        caller.call("Touch", leases=[lease], log="line")
-        self.assertEqual(log_of(caller, lease), "line")
-        caller.call("Bury", leases=[lease])
-        request = v1.EditJobRequest(queue="edits", job_id=lease.job_id, request_id="once")
-        with self.assertRaises(grpc.RpcError) as caught:
-            node.stubs[0].EditJob(request, timeout=PATIENCE_S)
-        self.assertEqual(caught.exception.code(), grpc.StatusCode.FAILED_PRECONDITION)
-        self.assertRegex(node.cli("jobs", "edit", lease.job_id, "--body", "x", codes=[1]).stderr,
-                         "feature level 8.*holdfast cluster upgrade")
-        self.assertEqual(caller.peek(lease.job_id).state, v1.JOB_STATE_BURIED)
-        self.assertEqual(node.ask("workflows", "edits")["workflows"], [])
-        node.cli("cluster", "upgrade")
-        copy = node.stubs[0].EditJob(request, timeout=PATIENCE_S).job_id
-        self.assertEqual(caller.take("edits").id, copy)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-# versions_test.py needs a released binary, so tools/upgrade-test runs it.
 [holdfast_python_test(
     name = name,
     size = "medium",
@@ -10,10 +9,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//tests/api/http:node",
     ],
     args = ["$(rootpath //server:holdfast)"],
-    data = [
-        "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
-    ],
+    data = ["//server:holdfast"],
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [

@@ -1,16 +1,12 @@
 """Records over JSON and beanstalkd, in bulk tasks, and across restarts, levels and a full disk."""
 
 import json
-import pathlib
 import unittest
 from typing import Any
 
 from tests.api.features.feature_node import FeatureNode
-from tests.api.http.http_node import HOLDFAST, JSON
-from tests.harness.process import run, temporary_folder
+from tests.api.http.http_node import JSON
 
-OLD_BACKUP = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb")
-REPLACING = {"dedup_key": "k", "on_repeat": "replace"}
 
 
 class HistoryTest(unittest.TestCase):
@@ -135,37 +131,6 @@ class HistoryTest(unittest.TestCase):
                            ({"max_delay": "3651d"}, "..3650d"),
                            ({"max_delay": "1s"}, "requires on_repeat to be replace")):
             self.assertIn(words, str(self.post("Holdfast/Enqueue", 400, queue="q", jobs=[job])))
-
-    def test_level_5_refuses_records_but_lets_workers_go_on(self) -> None:
-        data = pathlib.Path(self.enterContext(temporary_folder()), "data")
-        run(HOLDFAST, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = self.start(data_dir=data, shards=None)
-        node.cli("cluster", "upgrade", "--level", 5)
-        lease, other = self.lease(run_at="2000-01-01T00:00:00Z"), self.lease()
-        for method, request in (
-                ("Touch", {"leases": [lease], "progress": {"text": "p"}}),
-                ("Delete", {"leases": [lease], "results": [{"text": "r"}], "worker": "w"}),
-                ("DeleteJobs", {"job_ids": [other["job_id"]], "cancel_reserved": True,
-                                "keep_finished": "1h"})):
-            self.assertNotIn("error", node.call(method, **request)["results"][0])
-        for job in (lease, other):
-            self.post("Holdfast/WaitForJob", 404, job_id=job["job_id"])
-        self.assertEqual(node.call("ListJobs", queue="q", state="finished")["jobs"], [])
-        schedule = {"queue": "q", "name": "s", "timing": {"every": "1d"}}
-        calls: list[tuple[str, Any]] = [
-            ("Holdfast/Enqueue", {"queue": "q", "jobs": [{"keep_finished": "1h"}]}),
-            ("Holdfast/Enqueue", {"queue": "q", "jobs": [{"max_delay": "1h", **REPLACING}]}),
-            ("Holdfast/UpdateQueue", {"queue": {"name": "q", "keep_finished": "1h"}}),
-            ("Holdfast/PurgeQueue", {"queue": "q", "states": "finished"}),
-            ("Schedules/PutSchedule", {**schedule, "job": {"keep_finished": "1h"}}),
-            ("Schedules/PutSchedule", {**schedule, "job": {"max_delay": "1h", **REPLACING}}),
-            ("Schedules/PutSchedule",
-             {**schedule, "timing": {"every": "1d", "start_time": "2100-01-01T00:00:00Z"}})]
-        for method, request in calls:
-            self.assertIn("FEATURE_LEVEL_TOO_LOW", str(self.post(method, 409, **request)))
-        node.cli("cluster", "upgrade")
-        for method, request in calls:
-            self.post(method, **request)
 
 
 if __name__ == "__main__":

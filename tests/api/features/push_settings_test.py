@@ -8,11 +8,9 @@ import unittest
 from typing import Any
 
 from tests.api.features.feature_node import FeatureNode
-from tests.api.http.http_node import HOLDFAST, JSON
+from tests.api.http.http_node import JSON
 from tests.harness.ports import reserve_address
-from tests.harness.process import run, temporary_folder
 
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 HOST = reserve_address()  # nobody listens there
 URL = f"http://{HOST}/jobs"
 PRIVATE_URL = f"http://user:private@{HOST}/jobs?key=private"
@@ -263,17 +261,6 @@ class CommandLine(unittest.TestCase):
             self.assertIn(cause, error)
             self.assertNotRegex(error, "private|AQEB")
         node.push("GetPush", 404, queue="q")
-
-    def test_an_old_feature_level_refuses_before_any_option_is_set(self) -> None:
-        data = f"{self.enterContext(temporary_folder())}/data"
-        run(HOLDFAST, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = PushNode(self, data_dir=data, shards=None).wait_ready()
-        line = f"queue set new --max-jobs 5 --push {URL}"
-        self.assertRegex(node.text(line, code=1), "level 6.*cluster upgrade")
-        node.push("GetPush", 404, queue="new")
-        node.text("queue set new --max-jobs 4 --push none")
-        node.text("cluster upgrade")
-        self.assertRegex(node.answer(line)["push"]["secrets"][0]["secret"], "^whsec_")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from typing import Any
 
 from tests.api.guards.terminal import type_line
 from tests.api.http.http_node import HOLDFAST
-from tests.api.manage.managed_node import start_level_5
+from tests.api.manage.managed_node import start_level_9
 from tests.harness import overlap, ports
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
@@ -121,19 +121,13 @@ class MembersTest(unittest.TestCase):
         self.assertEqual((shard["safety"], shard["missing_replicas"]), ("endangered", 2))
         self.assertIn("fewer than 3 replicas", node.cli("cluster", "status").stdout)
 
-    def test_old_level_stays_while_a_member_is_down_and_cannot_check_a_removal(self) -> None:
-        first = start_level_5(self)
+    def test_old_level_stays_while_a_member_is_down(self) -> None:
+        first = start_level_9(self)
         address = ports.reserve_address()
         first.cli("cluster", "add", 2, address, "--learner")
         self.enterContext(Node(HOLDFAST, node_id=2, listen=address, join=first.address)).kill()
         self.assertIn("node 2 does not answer", first.cli("cluster", "upgrade", codes=[1]).stderr)
-        self.assertEqual(first.ask("cluster", "status", codes=ANY_CODE)["feature_level"], 5)
-
-        self.assertIn("too old", first.cli("cluster", "remove", 2, "--dry-run", codes=[1]).stderr)
-        self.assertIn(QUESTION, type_line(first, "cluster remove 2").stderr)
-        self.assertIn("Add --yes", first.cli("cluster", "remove", 2, codes=[1]).stderr)
-        self.assertIn("warning: the cluster is too old",
-                      first.cli("cluster", "remove", 2, "--yes").stderr)
+        self.assertEqual(first.ask("cluster", "status", codes=ANY_CODE)["feature_level"], 9)
 
     def test_mistyped_address_costs_no_quorum_and_can_be_corrected(self) -> None:
         cluster = self.start(3)

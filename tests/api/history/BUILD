@@ -1,6 +1,5 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-# versions_test.py needs a released binary, so tools/upgrade-test runs it.
 holdfast_python_test(
     name = "faults_test",
     size = "medium",

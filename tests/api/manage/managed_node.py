@@ -17,7 +17,7 @@ from tests.harness.wait import PATIENCE_S, wait_until
 BURIED = "JOB_STATE_BURIED"
 READY = "JOB_STATE_READY"
 # As a version with feature level 5 wrote it.
-IDENTITY_OF_LEVEL_5 = {
+_IDENTITY_OF_LEVEL_5 = {
     "checksum": "d35f079ca20d5804", "cluster_id": "dfe14e2afaff904bb6d9af52b790c345",
     "disk_id": "58cef4d0619e2275", "feature_level": 5, "format": 4, "incarnation": 1,
     "initial_feature_level": 5, "node_id": 1, "shards": 4,
@@ -93,10 +93,10 @@ def start_node(test: unittest.TestCase, **settings: Any) -> ManagedNode:
     return ManagedNode(test, **settings).wait_ready()
 
 
-def start_level_5(test: unittest.TestCase) -> ManagedNode:
-    """An empty node that has not been upgraded."""
+def start_level_9(test: unittest.TestCase) -> ManagedNode:
+    """An empty node that has not been upgraded. It raises its old data only to level 9."""
     data = pathlib.Path(test.enterContext(temporary_folder()))
-    (data / "identity.json").write_text(json.dumps(IDENTITY_OF_LEVEL_5), encoding="utf-8")
+    (data / "identity.json").write_text(json.dumps(_IDENTITY_OF_LEVEL_5), encoding="utf-8")
     return start_node(test, data_dir=data, shards=4)
 
 

@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from tests.api.manage.managed_node import READY, ManagedNode, encode, start_level_5, start_node
+from tests.api.manage.managed_node import READY, ManagedNode, encode, start_node
 from tests.harness.wait import wait_until
 
 
@@ -84,29 +84,6 @@ class MovesTest(unittest.TestCase):
         self.assertEqual((left("dead"), left("sms")), ([("", "x")], [("", "x"), ("", "y")]))
         for flags in "", "--to mail --to-origin":
             node.run(f"jobs move --queue dead {flags}", 2)
-
-    def test_move_that_began_at_level_5_warns_and_copies_to_its_end(self) -> None:
-        node = start_level_5(self)
-        ids = node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
-        self.assertIn("FEATURE_LEVEL_TOO_LOW", node.run("jobs move --queue q --to-origin", 1))
-        node.run("queue set target --max-jobs 4")
-        started = node.cli("jobs", "move", "--queue", "q", "--to", "target", "--no-wait")
-        self.assertIn("warning: The move began below feature level 6", started.stderr)
-        task = started.stdout.split()[1]
-        wait_until(lambda: "max_jobs" in node.task(task)["error"])
-        self.assertEqual(len(node.jobs("q")), 6)
-        node.run("cluster upgrade")
-        node.restart().wait_ready()
-        node.run("queue set target --max-jobs 0")
-        self.assertEqual(node.await_task(task), 10)
-        self.assertEqual(
-            [(job["body"], job["priority"], job["attributes"], "expire_time" in job)
-             for job in node.jobs("target", READY, view="JOB_VIEW_FULL")],
-            [(encode(i), 7, {"k": "v"}, True) for i in range(10)])
-        # A repeated batch would send this key.
-        repeat = node.run_json(f"enqueue target x --dedup-key move-{task}-{ids[-1]}")
-        self.assertTrue(repeat[0]["deduplicated"])
-        self.assertNotIn("warning", node.run_json("jobs move --queue target --to q --state ready"))
 
 
 if __name__ == "__main__":

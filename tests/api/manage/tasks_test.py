@@ -10,7 +10,6 @@ from tests.api.manage.managed_node import (
     encode,
     ids_of,
     start_cluster,
-    start_level_5,
     start_node,
 )
 from tests.harness.wait import wait_until
@@ -130,15 +129,20 @@ class TasksTest(unittest.TestCase):
         self.assertEqual(ids_of(node.manage("ListTasks")["tasks"]), [task])
 
     def test_tasks_are_bounded_and_only_ended_ones_are_forgotten(self) -> None:
-        node = start_level_5(self)  # The job stays in its queue, so it blocks every move.
-        node.add_failed("q", 1)
-        node.run("queue set full --max-bytes 1")
-        running = [node.start_task("MOVE", "q", target_queue="full") for _ in range(32)]
+        node = start_node(self)
+        jobs = node.add_failed("q", 102)
+        node.run("queue set full --max-jobs 1")
+        node.run("enqueue full x")
+
+        def blocked_move() -> str:
+            return node.start_task("MOVE", "q", target_queue="full", job_ids=[jobs.pop()])
+
+        running = [blocked_move() for _ in range(32)]
         node.post("Manage/StartTask", 429, spec=node.task(running[0])["spec"])
         for task in running[1:]:
             node.manage("CancelTask", id=task)
         for _ in range(70):
-            node.manage("CancelTask", id=node.start_task("MOVE", "q", target_queue="full"))
+            node.manage("CancelTask", id=blocked_move())
         listed = ids_of(node.manage("ListTasks")["tasks"])
         self.assertEqual(len(listed), 100)
         self.assertIn(running[0], listed)

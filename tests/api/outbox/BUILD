@@ -5,10 +5,7 @@ holdfast_python_test(
     size = "medium",
     srcs = ["//tests/api/http:node"],
     args = ["$(rootpath //server:holdfast)"],
-    data = [
-        "//server:holdfast",
-        "//server/services/backup:testdata/corpus/format1.hfb",
-    ],
+    data = ["//server:holdfast"],
     main = "outbox_test.py",
     tags = ["no-tsan"],
 )

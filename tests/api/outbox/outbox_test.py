@@ -1,15 +1,12 @@
 """Complete, dead letters and batches over JSON and beanstalkd, at limits and across restarts."""
 
 import json
-import pathlib
 import unittest
 from typing import Any
 
-from tests.api.http.http_node import HOLDFAST, JSON, Node
+from tests.api.http.http_node import JSON, Node
 from tests.harness import overlap
-from tests.harness.process import run, temporary_folder
 
-OLD_BACKUP = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb")
 # A target may take a quarter of a shard's outbox.
 OUTBOX_SHARE = 25_000
 EXPIRED = 1200  # More than one command sends.
@@ -281,24 +278,6 @@ class OutboxTest(unittest.TestCase):
         node.wait_until(lambda: node.call("GetBatch", queue="from", name="b")["pending"] == "0")
         # The dead letter and the batch's follow-up need no more room than they free.
         self.await_ready("to", 2)
-
-    def test_level_5_refuses_all_of_it_until_the_upgrade(self) -> None:
-        data = pathlib.Path(self.enterContext(temporary_folder()), "data")
-        run(HOLDFAST, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = self.start(data_dir=data, shards=None)
-        node.cli("cluster", "upgrade", "--level", 5)
-        (lease,) = self.leases("from")
-        calls = {"Complete": {"lease": lease},
-                 "Enqueue": {"queue": "from", "batch": {"name": "b"}},
-                 "CancelBatch": {"queue": "from", "name": "b"},
-                 "UpdateQueue": {"queue": {"name": "from", "dead_letter_queue": "to"}}}
-        for method, request in calls.items():
-            self.assert_refused(409, "FEATURE_LEVEL_TOO_LOW", method, **request)
-        self.assertEqual(node.call("ListBatches")["batches"], [])
-        node.call("UpdateQueue", queue={"name": "from"}, update_mask="deadLetterQueue")
-        node.cli("cluster", "upgrade")
-        for method, request in calls.items():
-            self.assertNotIn("error", str(node.call(method, **request)))
 
 
 if __name__ == "__main__":

@@ -2,7 +2,6 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 
 exports_files(["receiver.py"])
 
-# versions_test.py needs a released binary, so tools/upgrade-test runs it.
 [holdfast_python_test(
     name = name,
     size = "medium",
@@ -22,9 +21,9 @@ exports_files(["receiver.py"])
     "curl_test": ["generated_responses.py"],
     "faults_test": [],
     "names_test": [],
-    "options_test": ["//server/services/backup:testdata/corpus/format1.hfb"],
+    "options_test": [],
     "outbound_test": [],
-    "pace_test": ["//server/services/backup:testdata/corpus/format1.hfb"],
+    "pace_test": [],
     "push_test": [
         "//docs:push.md",
         "//docs:reference/push.md",

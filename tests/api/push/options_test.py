@@ -14,7 +14,6 @@ from tests.harness.cluster import Cluster
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 PREFIX = "holdfast-attribute-"
 GONE = (410, {}, b"gone")
 GIVEN = "whsec_" + encoded(b"g" * 24)
@@ -259,20 +258,10 @@ class Crossings(OptionsCase):
         run(HOLDFAST, "backup", "restore", backup, "--data-dir", data, *flags)
         return Node(self, data_dir=data, shards=None).wait_ready()
 
-    def test_options_need_level_7_and_survive_a_restart_and_a_restore(self):
-        node, receiver = self.restored(OLD_BACKUP), Receiver(self, lambda _: GONE)
-        for name, value in OPTIONS.items():
-            request = {"queue": "new", "settings": {name: value}}
-            self.assertRegex(post(node, "/v1/Push/UpdatePush", request)[1]["message"],
-                             "level 7.*cluster upgrade")
+    def test_options_survive_a_restart_and_a_restore(self):
+        node, receiver = Node(self).wait_ready(), Receiver(self, lambda _: GONE)
         picky = {"queue": "copies", "match": [{"attribute": "type", "values": ["paid"]}]}
-        node.cli("cluster", "upgrade", "--level", 6)
-        node.push("PutSubscriber", queue="topic", subscriber={"queue": "copies"})
-        rejected = post(node, "/v1/Push/PutSubscriber", {"queue": "topic", "subscriber": picky})
-        self.assertRegex(rejected[1]["message"], "level 7.*cluster upgrade")
-        node.cli("cluster", "upgrade")
-        picky = node.push("PutSubscriber?accept=filter_narrowed", queue="topic",
-                          subscriber=picky)["subscriber"]
+        picky = node.push("PutSubscriber", queue="topic", subscriber=picky)["subscriber"]
         node.subscribe("new", {"name": "a", "url": receiver.url()}, attempts=9, **OPTIONS)
         node.push("RotateSubscriberSecret", queue="new", subscriber="a", secret=GIVEN)
         secrets = secrets_of(node.push("GetPush", queue="new", show_secrets=True)["settings"])["a"]

@@ -8,10 +8,8 @@ from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.push.push_node import Node
 from tests.api.push.receiver import OK, Answer, Push, Receiver
 from tests.harness.cluster import Cluster
-from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 FIXED = "PUSH_PACE_FIXED"
 
 
@@ -42,16 +40,11 @@ class PaceTest(unittest.TestCase):
         nodes[0].kill()
         receiver.wait_for(24)
 
-    def test_fixed_pace_needs_level_8_and_older_clients_keep_it(self) -> None:
-        data = f"{self.enterContext(temporary_folder())}/data"
-        run(HOLDFAST, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = Node(self, data_dir=data, shards=None).wait_ready()
-        node.cli("cluster", "upgrade", "--level", 7)
-        node.push("UpdatePush", queue="new", settings={"pace": "PUSH_PACE_ADAPTIVE"})
-        for pace, error in (FIXED, "level 8.*cluster upgrade"), (3, "not a PushPace"):
-            body = json.dumps({"queue": "new", "settings": {"pace": pace}}).encode()
-            self.assertRegex(str(node.request("POST", "/v1/Push/UpdatePush", body, JSON)), error)
-        node.cli("cluster", "upgrade")
+    def test_fixed_pace_survives_an_update_of_all_fields_and_a_restart(self) -> None:
+        node = Node(self).wait_ready()
+        body = json.dumps({"queue": "new", "settings": {"pace": 3}}).encode()
+        refusal = node.request("POST", "/v1/Push/UpdatePush", body, JSON)
+        self.assertIn("not a PushPace", str(refusal))
         node.push("UpdatePush", queue="new", settings={"pace": FIXED})
         node.push("UpdatePush", queue="new", settings={"concurrency": 3}, update_mask="*")
         node.restart().wait_ready()

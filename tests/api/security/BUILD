@@ -55,10 +55,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "//tests/compat/sqs:python",
     ],
     args = ["$(rootpath //server:holdfast)"],
-    data = [
-        "//server:holdfast",
-        "//tests/data:level5/killed.tar.xz",
-    ],
+    data = ["//server:holdfast"],
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [

@@ -232,13 +232,11 @@ class Remembered(unittest.TestCase):
         real.stop()
         self.assert_rejected(drill.start(), "requires TLS")
 
-    def test_older_level_remembers_only_after_its_upgrade(self) -> None:
+    def test_old_data_remembers_after_its_raise(self) -> None:
         with tarfile.open("tests/data/level5/killed.tar.xz") as archive:
             archive.extractall(self.folder / "old")
         data = next((self.folder / "old").rglob("identity.json")).parent
         node = self.start(data_dir=data, auth="required", tokens_dir=self.tokens).wait_ready()
-        self.assertFalse((data / "security.json").exists())
-        admin(node, "cluster", "upgrade")
         node.wait_until((data / "security.json").exists)
         node.stop()
         (data / "security.json").unlink()

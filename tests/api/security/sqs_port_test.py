@@ -80,13 +80,8 @@ class Port(unittest.TestCase):
             self.assertIn(cause, error)
             self.assertNotIn(KEY.hex()[:32], error)
 
-    def test_keys_and_readiness_need_feature_level_6(self) -> None:
-        run("tar", "-xf", "tests/data/level5/killed.tar.xz", "-C", self.folder)
-        node = self.start(data_dir=self.folder / "1", shards=None).with_admin()
-        self.assertIn("cluster upgrade", self.why_no_key(node))
-        self.assertIn(b"cluster upgrade", node.get("/readyz").body)
-        node.cli("cluster", "upgrade")
-        node.wait_until(lambda: node.get("/readyz").status == 200)
+    def test_keys_need_a_key_file(self) -> None:
+        node = self.start().with_admin()
         self.assertIn("--sqs-key-file", self.why_no_key(node))
 
     def test_web_pages_cannot_use_an_open_node(self) -> None:

@@ -54,7 +54,6 @@ holdfast_python_test(
         "//tests/api/features:feature_node.py",
         "//tests/api/features:job_times.py",
         "//tests/api/http:node",
-        "//tests/api/manage:managed_node.py",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = [

@@ -1,12 +1,10 @@
 """Before the upgrade to level 10, calls work as before, and guards are warnings."""
 
-import json
 import pathlib
 import tarfile
 import unittest
 from typing import Any
 
-from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
 from tests.api.warnings.warning_case import ORDERED, WarningCase
 from tests.harness.process import temporary_folder
 
@@ -14,18 +12,6 @@ from tests.harness.process import temporary_folder
 class OldLevelsTest(WarningCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(temporary_folder()))
-
-    def test_level_5_sets_a_ttl_and_a_policy(self) -> None:
-        (self.folder / "identity.json").write_text(json.dumps(IDENTITY_OF_LEVEL_5))
-        self.start(data_dir=self.folder, shards=4)
-        self.quiet("UpdateQueueDefaults", retry_policy={"backoff_min": "7s"})
-        queue = self.set_queue(ttl="1h", retry_policy={"max_attempts": 3})
-        self.assertEqual((queue["ttl"], queue["retry_policy"]["backoff_min"]), ("3600s", "7s"))
-        self.enqueue()
-        self.quiet("Bury", leases=[self.node.reserve("q")[0]["lease"]], attempts_exhausted=True)
-        self.quiet("Kick", queue="q", max_jobs=1)
-        self.quiet("Release", leases=[self.node.reserve("q")[0]["lease"]])
-        self.assertEqual(int(self.quiet("PurgeQueue", queue="q")["deleted_jobs"]), 1)
 
     def start_level_9(self) -> None:
         with tarfile.open("tests/data/level9/killed.tar.xz") as archive:

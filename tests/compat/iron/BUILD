@@ -12,7 +12,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name, data in {
-    "api_test": ["//tests/data:level5/killed.tar.xz"],
+    "api_test": [],
     # The lock file stands for node_modules, which has thousands of files.
     "clients_test": [
         "node/iron_mq_uses.js",

@@ -5,13 +5,11 @@ import contextlib
 import http.client
 import json
 import socket
-import subprocess
 import unittest
 
 from tests.compat.iron.iron_node import HOLDFAST, ID_OFFSET, SETTINGS, Api, finish, main
 from tests.harness.node import Node
 from tests.harness.ports import split_address
-from tests.harness.process import temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
 NO_QUEUE = (404, "Queue not found")
@@ -386,16 +384,6 @@ class Guards(OwnProject):
 
 
 class OtherNodes(unittest.TestCase):
-    def test_an_old_feature_level_is_named(self) -> None:
-        folder = self.enterContext(temporary_folder())
-        subprocess.run(["tar", "-xf", "tests/data/level5/killed.tar.xz", "-C", folder], check=True)
-        node = Node(HOLDFAST, data_dir=f"{folder}/1", listen_http="127.0.0.1:0")
-        api = Api(self.enterContext(node))
-        for method, path, body in [("POST", "/q/messages", ONE), ("PUT", "/q", {})]:
-            status, text = api.send(method, path, body).said
-            self.assertEqual(status, 409)
-            self.assertRegex(text, "feature level 6.*holdfast cluster upgrade")
-
     def test_a_stop_answers_long_polls(self) -> None:
         node = self.enterContext(Node(HOLDFAST, **SETTINGS))
         api = Api(node)

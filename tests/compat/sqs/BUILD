@@ -39,8 +39,6 @@ filegroup(
     ]),
     ("crossings_test", "crossings_test.py", "json", glob(["crossings/*.py"]) + [
         "actions/digests.py",
-        "//tests/data:level5/killed.tar.xz",
-        "//tests/data:level6/killed.tar.xz",
     ]),
 ]]
 

@@ -228,14 +228,3 @@ class Faults(Case):
             self.send_all(url, "a1")
             self.hide(url, held, HOUR_S)
             self.assertEqual((self.counts(url), self.counts(short)[2]), ((1, 1, 0), 1))
-
-    def test_an_old_feature_level_is_named_until_the_upgrade(self) -> None:
-        run("tar", "-xf", "tests/data/level5/killed.tar.xz", "-C", self.folder)
-        node = self.start(data_dir=self.folder / "1", shards=None)
-        node.cli("enqueue", "before", "old")
-        for call in (self.create, self.send, self.receive):
-            with self.refused("UnsupportedOperation", "holdfast cluster upgrade"):
-                call("before")
-        node.cli("cluster", "upgrade")
-        wait_until(lambda: self.send("before", "new"), ignore=self.sqs.exceptions.ClientError)
-        self.assertEqual(bodies(self.receive("before")), ["old", "new"])

@@ -1,8 +1,5 @@
 """Earlier handles, the order of FIFO dead letters, and messages that cannot go back."""
 
-import pathlib
-import tarfile
-import tempfile
 from typing import Any
 
 from tests.compat.sqs.case import INVALID, Case, arn_of, bodies, entries, name_of, redrive
@@ -54,24 +51,6 @@ class EarlierHandles(Case):
         self.take(url)
         self.delete(url, old)
         self.assertEqual(self.counts(url), (0, 1, 0))
-
-    def test_they_count_only_from_feature_level_7(self) -> None:
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        with tarfile.open("tests/data/level6/killed.tar.xz") as archive:
-            archive.extractall(folder)
-        node = self.start(data_dir=folder / "1", shards=None)
-        url = self.create()
-        self.send(url)
-        old = self.take(url, VisibilityTimeout=0)
-        self.take(url)
-        self.delete(url, old)
-        self.assertEqual(self.counts(url), (0, 1, 0))
-        node.cli("cluster", "upgrade")
-
-        def is_deleted() -> bool:
-            self.delete(url, old)
-            return self.counts(url) == (0, 0, 0)
-        wait_until(is_deleted, ignore=self.sqs.exceptions.ClientError)
 
     def test_a_fifo_queue_rejects_them(self) -> None:
         url = self.create_fifo()

@@ -19,7 +19,7 @@ from tests.compat.sqs.case import (
     ordered,
     redrive,
 )
-from tests.harness.process import run, temporary_folder
+from tests.harness.process import temporary_folder
 from tests.harness.wait import wait_until
 
 TIMEOUT, RETENTION = "VisibilityTimeout", "MessageRetentionPeriod"
@@ -112,30 +112,14 @@ class Leases(SettingsCase):
                 self.native("UpdateQueue", queue=queue | change, **mask)
                 self.assertEqual(self.both(url), both)
 
-    def test_level_6_is_stored_as_by_version_0_2(self) -> None:
-        run("tar", "-xf", "tests/data/level6/killed.tar.xz", "-C", self.folder)
-        self.start(data_dir=self.folder / "1", shards=None, sqs_max_delay="1h")
-        plain, slow = self.create("old-plain"), self.create("old-slow", VisibilityTimeout=600)
-        self.assertEqual((self.both(plain), self.both(slow)), (("60s", 30), ("60s", 600)))
-        with self.refused("InvalidAttributeValue", "holdfast cluster upgrade"):
-            self.configure(plain, DelaySeconds=901)
+    def test_queues_that_version_0_2_stored_keep_their_timeouts(self) -> None:
+        stored = {"ttl": f"{4 * DAY_S}s", "on_expiry": "EXPIRY_ACTION_DELETE",
+                  "retry_policy": self.options(self.create())["retry_policy"]}
+        self.native("UpdateQueue", queue={"name": "old-plain", **stored})
+        self.native("UpdateQueue", queue={"name": "old-slow", "labels": {LABEL: "600"}, **stored})
+        plain, slow = (self.sqs.get_queue_url(QueueName=name)["QueueUrl"]
+                       for name in ("old-plain", "old-slow"))
         declared: Any = {"old-plain": {"sqs": {}}, "old-slow": {"sqs": {TIMEOUT: 600}}}
-        self.assertEqual(self.apply(declared).stdout, "no changes\n")
-        self.apply_twice({"old-file": {"sqs": {"DelaySeconds": 5}}})
-        self.apply_twice({"old-file": {"sqs": {}}})
-        self.assertEqual(self.attributes("old-file", "DelaySeconds"), {"DelaySeconds": "0"})
-        for seconds in (900, 5):
-            self.apply_twice({"old.fifo": {"sqs": {"FifoQueue": True, "DelaySeconds": seconds}}})
-        self.assertEqual(self.attributes("old.fifo", "DelaySeconds"), {"DelaySeconds": "5"})
-        self.node.client_env["HOLDFAST_TOKEN"] = self.node.cli(
-            "token", "create", "settings-admin", "--data-dir", self.folder / "1").stdout.strip()
-        token = self.node.cli("token", "create", "settings-team", "--allow",
-                              "inspect:old-*,manage:old-*").stdout.strip()
-        self.assertEqual(self.apply(declared, HOLDFAST_TOKEN=token).stdout, "no changes\n")
-
-        self.node.cli("cluster", "upgrade")
-        wait_until(lambda: self.options(self.create())["group_balance"] != "0",
-                   ignore=self.sqs.exceptions.ClientError)
         self.assertEqual(self.create("old-plain", VisibilityTimeout=30), plain)
         self.assertEqual(self.create("old-slow", VisibilityTimeout=600), slow)
         self.assertEqual((self.both(plain), self.both(slow)), (("60s", 30), ("60s", 600)))
@@ -143,7 +127,7 @@ class Leases(SettingsCase):
             self.assertEqual(self.options(url)["group_balance"], "0")
             self.set_lease(url, "60s")
             self.assertEqual(self.options(url)["labels"], {LABEL: "60"})
-        self.apply_twice(declared, HOLDFAST_TOKEN=token, **MAY_RESET)
+        self.apply_twice(declared, **MAY_RESET)
         self.assertEqual(self.options(slow), self.options(self.create(VisibilityTimeout=600)))
 
     def test_creating_again_with_the_default_succeeds_for_a_native_queue(self) -> None:
