@@ -17,6 +17,8 @@
 #include "server/cluster/members/members_codec.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
 #include "storage/faulty/faulty_state_store.h"
 #include "storage/memory_log/memory_log_store.h"
 
@@ -52,10 +54,24 @@ class RecoveryTest : public ::testing::Test {
   void Start() {
     engine_ = std::make_unique<NodeEngine>(Options(), &log_, state_.get(), ExpectNoFailure);
     ASSERT_TRUE(engine_->Start().ok());
+    engine_->RaiseTo(kOldestServedLevel);
   }
   void Stop(Flusher::LastFlush last) {
     engine_->Stop(last);
     engine_.reset();
+  }
+
+  // Makes the flushed state look like that of an earlier release.
+  void StoreLevel(FeatureLevel level) {
+    StateBatch batch;
+    for (uint32_t i = 0; i < kShards; ++i) {
+      const std::string key = SmallRowKeyBytes(ShardId(i), GlobalsKey());
+      const std::string stored = state_->Snapshot()->Get(Table::kMeta, key).value().value();
+      SmallRow row = DecodeSmallRow(GlobalsKey(), stored).value();
+      std::get<GlobalsRow>(row).machine_version = level.value();
+      batch.Put(Table::kMeta, key, EncodeSmallRow(row));
+    }
+    ASSERT_EQ(state_->Flush(batch), absl::OkStatus());
   }
 
   // Calls `done` with how it went, or never while there is no majority.
@@ -167,16 +183,13 @@ TEST_F(RecoveryTest, NeedsRoomForTheUnflushedLogAndBelowTheFloorsLevelForTheJobs
   Start();
   EnqueueSome(240);
   Stop(Flusher::LastFlush::kDo);
+  EXPECT_EQ(RecoveryRoomBytes(kShards, *state_).value(), 0u);
+  EXPECT_EQ(check(240), absl::OkStatus());
+
+  StoreLevel(FeatureLevel(7));
   const uint64_t bytes = RecoveryRoomBytes(kShards, *state_).value();
   EXPECT_TRUE(absl::IsResourceExhausted(check(bytes / 2)));
   EXPECT_EQ(check(2 * bytes), absl::OkStatus());
-
-  Start();
-  engine_->RaiseTo(kLevelOfTokenFloors);
-  EnqueueSome(24);
-  Stop(Flusher::LastFlush::kDo);
-  EXPECT_EQ(RecoveryRoomBytes(kShards, *state_).value(), 0u);
-  EXPECT_EQ(check(bytes / 2), absl::OkStatus());
 }
 
 TEST_F(RecoveryTest, WhatIsThereIsTold) {

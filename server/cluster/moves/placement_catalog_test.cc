@@ -10,11 +10,7 @@ namespace {
 
 class PlacementCatalogTest : public testing::Test {
  protected:
-  PlacementCatalogTest() {
-    node_.Start();
-    node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPlacement); });
-    node_.events().RunUntilIdle();
-  }
+  PlacementCatalogTest() { node_.Start(); }
 
   PlacementCatalog::Entry Read() {
     const Answer<absl::StatusOr<PlacementCatalog::Entry>> answer;

@@ -96,73 +96,41 @@ TEST(CommandCodec, ACommandOfALaterBuildNamesBothLevels) {
   EXPECT_NE(status.message().find(levels), std::string::npos) << status;
 }
 
-TEST(CommandCodec, FailureTextNeedsItsLevelAndIsDroppedBelowIt) {
+TEST(CommandCodec, FailureTextNeedsItsLevel) {
   const RequestIdentity request = {SessionId(), 0, 0, 1, 2};
   BuryCommand bury = {{{JobId(1), LeaseToken(2)}}, 7};
   const std::string plain = EncodeCommand({request, bury});
   bury.failure.message = "why";
-  std::string bytes = EncodeCommand({request, bury});
-  FitToLevel(kLevelOfFailureRecords, &bytes);
+  const std::string bytes = EncodeCommand({request, bury});
   EXPECT_EQ(LevelOf(bytes), kLevelOfFailureRecords);
   std::string unmarked = bytes.substr(0, bytes.size() - 1);
   unmarked[1] = plain[1];
   EXPECT_FALSE(DecodeCommand(unmarked).ok());
-  FitToLevel(FeatureLevel(3), &bytes);
-  EXPECT_EQ(bytes, plain);
 }
 
-TEST(CommandCodec, ResultsProgressAndKeepAreDroppedBelowTheirLevel) {
-  const RequestIdentity request = {SessionId(), 0, 0, 1, 2};
+TEST(CommandCodec, ResultsProgressAndKeepNeedTheirLevel) {
   const LeaseRefs leases = {{JobId(1), LeaseToken(2)}};
-  const std::vector<std::pair<CommandBody, CommandBody>> cases = {
-      {DeleteCommand{leases, {{ResultKind::kText, "sent"}}}, DeleteCommand{leases}},
-      {DeleteCommand{leases, {}, "host:7"}, DeleteCommand{leases}},
-      {TouchCommand{leases, {}, ProgressView()}, TouchCommand{leases, {}}},
-      {DeleteJobCommand{{JobId(1)}, ReservedJobs::kCancel, 300},
-       DeleteJobCommand{{JobId(1)}, ReservedJobs::kCancel}}};
-  for (const auto& [whole, plain] : cases) {
-    std::string bytes = EncodeCommand({request, whole, "mail"});
-    FitToLevel(kLevelOfHistory, &bytes);
-    EXPECT_EQ(LevelOf(bytes), kLevelOfHistory);
-    FitToLevel(kLevelOfScopes, &bytes);
-    EXPECT_EQ(bytes, EncodeCommand({request, plain, "mail"}));
+  const std::vector<CommandBody> bodies = {
+      DeleteCommand{leases, {{ResultKind::kText, "sent"}}}, DeleteCommand{leases, {}, "host:7"},
+      TouchCommand{leases, {}, ProgressView()},
+      DeleteJobCommand{{JobId(1)}, ReservedJobs::kCancel, 300}};
+  for (const CommandBody& body : bodies) {
+    EXPECT_EQ(LevelOf(EncodeCommand({{}, body})), kLevelOfHistory);
   }
 }
 
-TEST(CommandCodec, TurnsAndRetriesAreDroppedBelowLevel7) {
+TEST(CommandCodec, TurnsAndRetriesNeedLevel7) {
   const std::string addressed = EncodeAddressedJob("q", {}, {}, JoinsBatch::kNo);
   const AddressedJob job = *DecodeAddressedJob(addressed);
-  const std::vector<std::pair<CommandBody, CommandBody>> cases = {
-      {ReserveCommand{{"a", "b"}, 1, {}, {}, {}, true, 3},
-       ReserveCommand{{"a", "b"}, 1, {}, {}, {}, true}},
-      {DeliverCommand{.arrivals = {{.job = job, .is_retry = true}}},
-       DeliverCommand{.arrivals = {{.job = job}}}}};
-  for (const auto& [whole, plain] : cases) {
-    std::string bytes = EncodeCommand({{}, whole});
-    FitToLevel(FeatureLevel(7), &bytes);
-    EXPECT_EQ(LevelOf(bytes), FeatureLevel(7));
-    FitToLevel(FeatureLevel(6), &bytes);
-    EXPECT_EQ(bytes, EncodeCommand({{}, plain}));
+  const std::vector<CommandBody> bodies = {
+      ReserveCommand{{"a", "b"}, 1, {}, {}, {}, true, 3},
+      DeliverCommand{.arrivals = {{.job = job, .is_retry = true}}}};
+  for (const CommandBody& body : bodies) {
+    EXPECT_EQ(LevelOf(EncodeCommand({{}, body})), FeatureLevel(7));
   }
 }
 
 // An update of all options with a condition once needed level 7, merely because it named them all.
-TEST(CommandCodec, ResultForAParentIsLostBelowLevel7) {
-  const auto commands = [](const ResultView& result) {
-    return std::vector<CommandBody>{DeleteCommand{{LeaseRef()}, {result}},
-                                    CompleteCommand{.result = result},
-                                    SettlePushCommand{.result = result}};
-  };
-  const std::vector<CommandBody> kept = commands({ResultKind::kText, "long", true});
-  for (size_t i = 0; i < kept.size(); ++i) {
-    std::string bytes = EncodeCommand({{}, kept[i]});
-    FitToLevel(FeatureLevel(7), &bytes);
-    EXPECT_EQ(bytes, EncodeCommand({{}, kept[i]}));
-    FitToLevel(FeatureLevel(6), &bytes);
-    EXPECT_EQ(bytes, EncodeCommand({{}, commands(kResultLostToFullDisk)[i]}));
-  }
-}
-
 TEST(CommandCodec, OptionsOfALaterLevelAreDroppedOnlyAtTheirDefaults) {
   const auto check = [](auto command) {
     command.fields = OptionFieldsUpTo(FeatureLevel(6));
@@ -201,9 +169,7 @@ TEST(CommandCodec, JobThatAsksForARecordOrALongestDelayNeedsLevel6) {
   for (const JobSpec& spec : {kept, debounced}) {
     EnqueueEncoder encoder(RequestIdentity(), "mail", 0);
     encoder.Add(spec, {});
-    std::string bytes = std::move(encoder).Finish();
-    FitToLevel(FeatureLevel(5), &bytes);
-    EXPECT_EQ(LevelOf(bytes), FeatureLevel(6));
+    EXPECT_EQ(LevelOf(std::move(encoder).Finish()), FeatureLevel(6));
   }
 }
 
@@ -226,9 +192,9 @@ TEST(CommandCodec, TypedAttributesAndEnvelopesNeedTheirLevel) {
   EXPECT_EQ(level_with(payload), kLevelOfTypedPayloads);
 }
 
-TEST(CommandCodec, LateRuleSurvivesForwardingAndIsNeverDropped) {
-  std::string bytes = EncodeCommand({{}, DeleteCommand{{}, {}, "host:7", LeaseRule::kLatest}});
-  FitToLevel(FeatureLevel(5), &bytes);
+TEST(CommandCodec, LateRuleSurvivesForwarding) {
+  const std::string bytes =
+      EncodeCommand({{}, DeleteCommand{{}, {}, "host:7", LeaseRule::kLatest}});
   std::string forwarded;
   AppendWithSession(&forwarded, bytes, {SessionId(3), 9, 4, 0, 0});
   EXPECT_EQ(LevelOf(forwarded), kLevelOfLateLeases);
@@ -237,9 +203,8 @@ TEST(CommandCodec, LateRuleSurvivesForwardingAndIsNeverDropped) {
   EXPECT_EQ(std::get<DeleteCommand>(decoded->command.body).rule, LeaseRule::kLatest);
 }
 
-TEST(CommandCodec, ScopeSurvivesForwardingAndIsNeverDropped) {
-  std::string bytes = EncodeCommand({{}, BuryCommand{{}, 7, {.message = "why"}}, "mail.*"});
-  FitToLevel(FeatureLevel(3), &bytes);
+TEST(CommandCodec, ScopeSurvivesForwarding) {
+  const std::string bytes = EncodeCommand({{}, BuryCommand{{}, 7, {.message = "why"}}, "mail.*"});
   std::string forwarded;
   AppendWithSession(&forwarded, bytes, {SessionId(3), 9, 4, 0, 0});
   EXPECT_EQ(LevelOf(forwarded), kLevelOfScopes);
@@ -248,19 +213,14 @@ TEST(CommandCodec, ScopeSurvivesForwardingAndIsNeverDropped) {
   EXPECT_EQ(decoded->command.scope, "mail.*");
 }
 
-TEST(CommandCodec, ASlotSurvivesFittingAndIsCutOutExactly) {
-  RequestIdentity request = {.session = {}, .digest_low = 7, .lifetime = LogDuration::Seconds(60)};
-  const std::string plain = EncodeCommand({request, BuryCommand{{}, 7}, "mail.*"});
-  request.slot = {1, 2, 300};
-  std::string bytes = EncodeCommand({request, BuryCommand{{}, 7, {.message = "why"}}, "mail.*"});
-  FitToLevel(FeatureLevel(3), &bytes);
+TEST(CommandCodec, ASlotNeedsItsLevel) {
+  const RequestIdentity request = {.session = {}, .digest_low = 7, .slot = {1, 2, 300}};
+  const std::string bytes = EncodeCommand({request, BuryCommand{{}, 7}});
   EXPECT_EQ(LevelOf(bytes), kLevelOfRequestSlots);
   EXPECT_TRUE(HasRequestIdentity(bytes));
   const auto decoded = DecodeCommand(bytes);
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_TRUE(decoded->command.request.slot == request.slot);
-  DropRequestSlot(&bytes);
-  EXPECT_EQ(bytes, plain);
 }
 
 TEST(CommandCodec, ASessionKeepsTheLevelOfItsCommand) {

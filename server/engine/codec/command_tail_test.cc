@@ -19,22 +19,11 @@ std::string EnqueueThatRejects(Rejections rejects) {
   return std::move(encoder).Finish();
 }
 
-TEST(CommandTail, OlderLevelRunsTheCommandWithoutItsRejections) {
-  std::string bytes = EnqueueThatRejects({.causes = 5});
-  EXPECT_EQ(LevelOf(bytes), kLevelOfWarnings);
-  EXPECT_EQ(DecodeCommand(bytes).value().command.rejects.causes, 5u);
-  FitToLevel(FeatureLevel(7), &bytes);
-  EXPECT_EQ(bytes, EnqueueThatRejects({}));
-}
-
-TEST(CommandTail, OlderLevelNeverExecutesADryRun) {
+TEST(CommandTail, DryRunSurvivesEncoding) {
   const Command check = {.request = {},
                          .body = DeleteJobCommand{.jobs = {JobId(1)}},
                          .rejects = {.causes = 128, .is_dry_run = true}};
-  std::string bytes = EncodeCommand(check);
-  EXPECT_TRUE(DecodeCommand(bytes).value().command.rejects == check.rejects);
-  FitToLevel(FeatureLevel(7), &bytes);
-  EXPECT_EQ(bytes, EncodeCommand({.request = {}, .body = KickJobsCommand()}));
+  EXPECT_TRUE(DecodeCommand(EncodeCommand(check)).value().command.rejects == check.rejects);
 }
 
 TEST(CommandTail, UnknownCausesAndModesAreMalformed) {
@@ -54,14 +43,12 @@ TEST(CommandTail, WarningsReturnInTheOutcome) {
   EXPECT_TRUE(DecodeOutcome(bytes).value().warnings == outcome.warnings);
 }
 
-TEST(CommandTail, EachRejectedCauseFitsItsLevelOrIsDropped) {
+TEST(CommandTail, EachRejectedCauseNeedsItsLevel) {
   for (uint32_t cause = 0; cause < kRejectableCauses; ++cause) {
     const uint32_t causes = 1 | 1U << cause;
-    std::string bytes = EnqueueThatRejects({.causes = causes});
+    const std::string bytes = EnqueueThatRejects({.causes = causes});
     EXPECT_EQ(DecodeCommand(bytes).value().command.rejects.causes, causes);
-    FitToLevel(kLevelOfWarnings, &bytes);
-    EXPECT_EQ(LevelOf(bytes), kLevelOfWarnings);
-    EXPECT_EQ(DecodeCommand(bytes).value().command.rejects.causes, causes & kCausesOfLevel8);
+    EXPECT_EQ(LevelOf(bytes), causes > kCausesOfLevel8 ? kLevelOfKeptKeys : kLevelOfWarnings);
   }
 }
 

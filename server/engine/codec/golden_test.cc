@@ -752,15 +752,5 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   }
 }
 
-TEST(Golden, KeysWithoutAScopeGetTheScopeWindowBelowLevel8) {
-  GoldenLines commands = GoldenKeyCommands(DedupScope::kNaming);
-  for (auto& [name, bytes] : commands) {
-    FitToLevel(FeatureLevel(8), &bytes);
-    EXPECT_EQ(LevelOf(bytes), FeatureLevel(8)) << name;
-    FitToLevel(FeatureLevel(7), &bytes);
-  }
-  EXPECT_EQ(commands, GoldenKeyCommands(DedupScope::kWindow));
-}
-
 }  // namespace
 }  // namespace holdfast

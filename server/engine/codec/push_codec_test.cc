@@ -138,17 +138,13 @@ TEST(PushCodec, ListsBeyondTheirBoundsAreRefused) {
   }
 }
 
-TEST(PushCommands, KeepTheirLevelInAnOlderShard) {
+TEST(PushCommands, NeedLevel6) {
   const EnqueueCommand enqueue = {.queue = "q", .jobs = {}, .existence = Existence::kRequire};
   const TouchCommand touch = {.leases = {}, .lease = {}, .new_token = true};
   for (const CommandBody& body :
        {CommandBody(enqueue), CommandBody(touch), CommandBody(ConfigureQueueCommand()),
         CommandBody(SettlePushCommand())}) {
-    const std::string whole = EncodeCommand({{}, body});
-    std::string bytes = whole;
-    FitToLevel(FeatureLevel(5), &bytes);
-    EXPECT_EQ(bytes, whole);
-    EXPECT_EQ(LevelOf(bytes), FeatureLevel(6));
+    EXPECT_EQ(LevelOf(EncodeCommand({{}, body})), FeatureLevel(6));
   }
 }
 

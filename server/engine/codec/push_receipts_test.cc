@@ -51,15 +51,13 @@ TEST(PushReceipts, LimitsKeepTheFirstQueueAndTheLatestRecipients) {
   EXPECT_FALSE(DecodeProvenance(EncodeProvenance(provenance)).ok());
 }
 
-TEST(PushReceipts, MoveLosesItsStatusesBelowTheirLevel) {
+TEST(PushReceipts, MoveWithStatusesNeedsTheirLevel) {
   const auto encoded = [](std::string_view statuses, unsigned revision) {
     return EncodeCommand(
         {{}, MoveCommand{.queue = "q", .moves = {{JobId(1), "t", statuses, revision}}}});
   };
-  for (std::string command : {encoded("s", 3), encoded("", 3)}) {
+  for (const std::string& command : {encoded("s", 3), encoded("", 3)}) {
     EXPECT_EQ(LevelOf(command), kLevelOfPushReceipts);
-    FitToLevel(FeatureLevel(7), &command);
-    EXPECT_EQ(command, encoded("", 0));
   }
 }
 

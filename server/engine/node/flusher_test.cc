@@ -114,7 +114,10 @@ class FlusherTest : public testing::Test {
       : engine_(MakeOptions(), &log_, &store_,
                 [](const absl::Status& status) { ADD_FAILURE() << status; }) {}
 
-  void SetUp() override { ASSERT_TRUE(engine_.Start().ok()); }
+  void SetUp() override {
+    ASSERT_TRUE(engine_.Start().ok());
+    engine_.RaiseTo(kOldestServedLevel);
+  }
 
   static NodeEngine::Options MakeOptions() {
     NodeEngine::Options options;

@@ -61,7 +61,9 @@ class NodeEngineTest : public ::testing::Test {
                                              fatal_status_ = status;
                                              fatal_.Notify();  // once, or this ends the process
                                            });
-    return engine_->Start();
+    const absl::Status status = engine_->Start();
+    if (status.ok()) engine_->RaiseTo(kOldestServedLevel);
+    return status;
   }
   void Stop(Flusher::LastFlush last) {
     engine_->Stop(last);

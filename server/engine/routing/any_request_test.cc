@@ -25,8 +25,7 @@ std::string AnyRequest(RandomValues* values, Neighbourhood* near, uint64_t chain
   near->Set(&any.command);
   std::string command = EncodeCommand(any.command, any.payloads);
   if (prng.Chance(1, 20)) command[prng.Below(command.size())] = static_cast<char>(prng.Next());
-  return EncodeForwardRequest(prng.Chance(1, 4), command, RequestIdentity(), {.chain = chain},
-                              NodeId(), ForwardedSlot::kKept);
+  return EncodeForwardRequest(prng.Chance(1, 4), command, RequestIdentity(), {.chain = chain});
 }
 
 TEST(AnyRequest, IsAnsweredAndTheShardGoesOn) {

@@ -25,10 +25,7 @@ std::string Mebibyte() { return std::string(1 << 20, 'x'); }
 
 class Features : public ::testing::Test {
  protected:
-  Features() {
-    node_.Start();
-    RaiseTo(FeatureLevel(4));
-  }
+  Features() { node_.Start(); }
 
   TestNode& node() { return node_; }
   void RaiseTo(FeatureLevel level) {
@@ -61,19 +58,8 @@ class Features : public ::testing::Test {
                   .overlay_bytes_max = 1 << 30}};
 };
 
-TEST_F(Features, OlderLevelRefusesFeaturesAndDropsExtras) {
-  EXPECT_TRUE(absl::IsUnimplemented(PutUnique("k").status));
-  EXPECT_TRUE(absl::IsUnimplemented(LimitTo({1, 1, kRatePeriodMin}).status));
-  EXPECT_TRUE(LimitTo({}).status.ok());
-  const LeaseRefs lease = {{Put("q"), LeaseToken(1)}};
-  node().Await(node().Reserve("q", absl::ZeroDuration()));
-  EXPECT_EQ(Do(BuryCommand{lease, {}}).outcome.code, OutcomeCode::kOk);
-  EXPECT_TRUE(Do(PauseQueueCommand{"q", LogDuration::Max(), {}, "deploy"}).status.ok());
-  EXPECT_FALSE(HasLevel5Fields(Ask(QueueQuery{"q"}).queues.at(0)));
-}
-
 TEST(NewLevel, CommandFollowsARaiseThatIsNotCommittedYet) {
-  TestNode node({.commits = ScriptedLog::Commits::kByHand});
+  TestNode node({.commits = ScriptedLog::Commits::kByHand, .level = kFirstLevel});
   node.Start();
   node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
   const auto put = node.Execute(PutScheduleCommand{"q", "s"});
@@ -81,18 +67,6 @@ TEST(NewLevel, CommandFollowsARaiseThatIsNotCommittedYet) {
   node.Commit();
   EXPECT_TRUE(node.Await(put).status.ok()) << put->status;
   EXPECT_EQ(node.shard().machine().level(), kNewestLevel);
-}
-
-TEST(NewLevel, PauseKeepsItsReasonBehindARaiseThatIsNotCommittedYet) {
-  TestNode node({.commits = ScriptedLog::Commits::kByHand});
-  node.Start();
-  node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
-  const auto pause =
-      node.Execute(PauseQueueCommand{"q", LogDuration::Max(), Existence::kCreate, "deploy"});
-  node.events().RunUntilIdle();
-  node.Commit();
-  ASSERT_TRUE(node.Await(pause).status.ok()) << pause->status;
-  EXPECT_EQ(node.shard().machine().FindQueue("q")->pause_reason, "deploy");
 }
 
 TEST_F(Features, WaitingReservesGetJobsAtTheRate) {
@@ -111,7 +85,6 @@ TEST_F(Features, WaitingReservesGetJobsAtTheRate) {
 }
 
 TEST_F(Features, ReserveLeasesOnlyWhatFitsIntoItsAnswer) {
-  RaiseTo(kLevelOfReserveBytes);
   ReserveRequest request;
   request.max = 100;
   std::vector<JobId> jobs;
@@ -130,24 +103,7 @@ TEST_F(Features, ReserveLeasesOnlyWhatFitsIntoItsAnswer) {
   }
 }
 
-TEST_F(Features, OlderLevelAsksForFewerLargeJobsAndReturnsTheSurplus) {
-  std::vector<JobId> jobs(6);
-  for (JobId& job : jobs) job = node().Enqueued(node().Enqueue("q", Mebibyte()));
-  ReserveRequest request;
-  request.queues = {"q"};
-  request.max = 100;
-  EXPECT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
-  EXPECT_EQ(Ask(JobQuery{jobs[2]}).jobs.at(0).job.token, LeaseToken());
-  // Small jobs make the estimate wrong.
-  for (int i = 0; i < 50; ++i) Put("q");
-  EXPECT_EQ(node().Await(node().Reserve(request)).payloads.size(), 2U);
-  const Job returned = Ask(JobQuery{jobs[4]}).jobs.at(0).job;
-  EXPECT_EQ(returned.state, JobState::kReady);
-  EXPECT_EQ(returned.attempts, 0U);
-}
-
 TEST_F(Features, JobsThatDoNotFitGoToOtherWaitingReserves) {
-  RaiseTo(kLevelOfReserveBytes);
   Do(PauseQueueCommand{"q", LogDuration::Max(), Existence::kCreate});
   for (int i = 0; i < 4; ++i) node().Enqueued(node().Enqueue("q", Mebibyte()));
   ReserveRequest request;
@@ -162,26 +118,23 @@ TEST_F(Features, JobsThatDoNotFitGoToOtherWaitingReserves) {
 }
 
 TEST_F(Features, JobsWhoseLeasesOutliveTheirWorkerAreNotBuriedTogether) {
-  for (const FeatureLevel level : {FeatureLevel(5), kLevelOfLeftHolders}) {
-    RaiseTo(level);
-    QueueOptions options;
-    options.retry.max_attempts = 1;
-    Do(PutQueueOptionsCommand{"q", options, kFieldRetry});
-    const std::vector<JobId> jobs = {Put("q"), Put("q")};
-    ReserveRequest request;
-    request.queues = {"q"};
-    request.max = 2;
-    request.holder = node().router().OpenHolder(LeasesAtClose::kExpire, [](const EndedLease&) {});
-    ASSERT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
-    node().router().CloseHolder(request.holder, LeasesAtClose::kExpire);
-    node().events().RunFor(59'000'000);
-    EXPECT_EQ(Ask(JobQuery{jobs[0]}).jobs.at(0).job.state, JobState::kReserved);
-    node().events().RunFor(2'000'000);
-    for (const JobId id : jobs) {
-      const Job job = Ask(JobQuery{id}).jobs.at(0).job;
-      EXPECT_EQ(job.failures, 1U);
-      EXPECT_EQ(job.state == JobState::kBuried, level < kLevelOfLeftHolders);
-    }
+  QueueOptions options;
+  options.retry.max_attempts = 1;
+  Do(PutQueueOptionsCommand{"q", options, kFieldRetry});
+  const std::vector<JobId> jobs = {Put("q"), Put("q")};
+  ReserveRequest request;
+  request.queues = {"q"};
+  request.max = 2;
+  request.holder = node().router().OpenHolder(LeasesAtClose::kExpire, [](const EndedLease&) {});
+  ASSERT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
+  node().router().CloseHolder(request.holder, LeasesAtClose::kExpire);
+  node().events().RunFor(59'000'000);
+  EXPECT_EQ(Ask(JobQuery{jobs[0]}).jobs.at(0).job.state, JobState::kReserved);
+  node().events().RunFor(2'000'000);
+  for (const JobId id : jobs) {
+    const Job job = Ask(JobQuery{id}).jobs.at(0).job;
+    EXPECT_EQ(job.failures, 1U);
+    EXPECT_NE(job.state, JobState::kBuried);
   }
 }
 

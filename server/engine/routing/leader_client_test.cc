@@ -140,18 +140,17 @@ TEST_F(LeaderClientTest, CommandsAreExecutedWhereTheShardLeads) {
 }
 
 TEST_F(LeaderClientTest, LeaderThatLagsInAnUpgradeIsUnavailable) {
-  QueueOptions options;
-  options.max_rate = {1, 1, kRatePeriodMin};
-  const auto limit = [&] {
-    const auto result = here_.Execute(PutQueueOptionsCommand{"mail", options});
+  const auto end_holds = [&] {
+    const auto result =
+        here_.Execute(PauseQueueCommand{.queue = "mail", .duration = {}, .ends_only_holds = true});
     Carry();
     return here_.Await(result).status.code();
   };
-  EXPECT_EQ(limit(), absl::StatusCode::kUnimplemented);
+  EXPECT_EQ(end_holds(), absl::StatusCode::kUnimplemented);
   here_.OnLoop([&] { here_.shard().RaiseTo(kNewestLevel); });
-  EXPECT_EQ(limit(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(end_holds(), absl::StatusCode::kUnavailable);
   there_.OnLoop([&] { there_.shard().RaiseTo(kNewestLevel); });
-  EXPECT_EQ(limit(), absl::StatusCode::kOk);
+  EXPECT_EQ(end_holds(), absl::StatusCode::kOk);
 }
 
 TEST_F(LeaderClientTest, WhatWasNotSentIsSentAgain) {
@@ -556,119 +555,11 @@ TEST_F(LeaderOrderTest, FormerLeadersEmptyAnswerDoesNotEndAReserve) {
   EXPECT_EQ(reserve->payloads.size(), 1u);
 }
 
-TEST_F(LeaderOrderTest, OlderLeaderGetsRequestsThatItCanRead) {
-  OpenSession();
-  for (int i = 0; i < 3; ++i) Send();
-  ExecuteResult refusal;
-  refusal.status =
-      absl::InvalidArgumentError("a forwarded request of 40 bytes is not of version 1");
-  for (Wire::Request& request : TakeRequests()) {
-    Deliver(std::move(request), Forwarder::Result::kReplied,
-            std::make_shared<const std::string>(EncodeForwardReply(refusal)));
-  }
-  here_.events().RunFor(kSecond / 10);
-  // One command shows that it leads, and the others follow together.
-  for (const size_t expected : {1u, 2u}) {
-    std::vector<Wire::Request> requests = TakeRequests();
-    ASSERT_EQ(requests.size(), expected);
-    for (Wire::Request& request : requests) {
-      EXPECT_EQ(request.bytes->at(0), 1) << "the version";
-      EXPECT_EQ(request.bytes->at(1), 0) << "the flags";
-      CarryOne(std::move(request));
-    }
-  }
-  ExpectInOrder();
-}
-
-TEST_F(LeaderOrderTest, SenderThatIsBehindKeepsSlots) {
-  there_.OnLoop([&] { there_.shard().RaiseTo(kLevelOfRequestSlots); });
-  there_.events().RunUntilIdle();
+TEST_F(LeaderOrderTest, ForwardedCommandKeepsItsSlot) {
   for (const uint64_t number : {2u, 1u}) SendInSlot(1, number);
-  ASSERT_LT(here_.shard().machine().level(), kLevelOfRequestSlots);
   Carry();
   EXPECT_EQ(sent_[1]->outcome.code, OutcomeCode::kOutcomeForgotten);
   EXPECT_EQ(Ready(there_), 1u);
-}
-
-class OlderLeaderTest : public LeaderOrderTest {
- protected:
-  static constexpr char kRefusalOfSlot[] =
-      "a forwarded request of 60 bytes is not of version 1 to 3";
-
-  void RefuseAll(const char* words) {
-    ExecuteResult refusal;
-    refusal.status = absl::InvalidArgumentError(words);
-    for (Wire::Request& request : TakeRequests()) {
-      Deliver(std::move(request), Forwarder::Result::kReplied,
-              std::make_shared<const std::string>(EncodeForwardReply(refusal)));
-    }
-    here_.events().RunFor(kSecond / 10);
-  }
-  // The client's repeat of slot 1, number 1 reaches the upgraded leader first.
-  void ExpectOneJobAfterARepeatThere() {
-    there_.OnLoop([&] { there_.shard().RaiseTo(kLevelOfRequestSlots); });
-    const JobId job = there_.Enqueued(EnqueueInSlot(&there_, 1, 1));
-    ExpectInOrder();
-    EXPECT_EQ(here_.Enqueued(sent_[0]), job);
-    EXPECT_EQ(Ready(there_), 1u);
-  }
-};
-
-TEST_F(OlderLeaderTest, GetsCommandsWithoutSlots) {
-  for (const uint64_t slot : {1u, 2u, 3u}) SendInSlot(slot, 1);
-  RefuseAll(kRefusalOfSlot);
-  const std::vector<Wire::Request> requests = TakeRequests();
-  ASSERT_EQ(requests.size(), 3u);
-  for (const Wire::Request& request : requests) {
-    EXPECT_FALSE(HasRequestSlot(DecodeForwardRequest(*request.bytes)->command));
-    EXPECT_EQ(request.bytes->at(1), 0) << "the flags";
-  }
-}
-
-TEST_F(OlderLeaderTest, CopyWithoutItsSlotRunsOnceBeforeTheLevelRises) {
-  SendInSlot(1, 1);
-  RefuseAll(kRefusalOfSlot);
-  Carry();
-  ExpectOneJobAfterARepeatThere();
-}
-
-TEST_F(OlderLeaderTest, CopyWithoutItsSlotDoesNotRunAfterTheUpgrade) {
-  SendInSlot(1, 1);
-  RefuseAll(kRefusalOfSlot);
-  ExpectOneJobAfterARepeatThere();
-}
-
-TEST_F(OlderLeaderTest, CopyWithoutItsSlotOrAChainDoesNotRunAfterTheUpgrade) {
-  SendInSlot(1, 1);
-  RefuseAll("a forwarded request of 60 bytes is not of version 1");
-  ExpectOneJobAfterARepeatThere();
-}
-
-TEST_F(OlderLeaderTest, CommandOfALostEntryIsPassedOnWithItsSlot) {
-  LeadHere();
-  here_.log().SetCommits(ScriptedLog::Commits::kByHand);
-  SendInSlot(1, 1);
-  here_.events().RunUntilIdle();
-  there_.OnLoop([&] { there_.log().Lead(); });
-  here_.OnLoop([&] {
-    here_.log().StopLeading(absl::UnavailableError("another leads"));
-    here_.leader_client().OnLeader(OtherReplica());
-  });
-  here_.log().Replace(raft::EntryType::kNoOp, "");
-  here_.Commit();
-  here_.events().RunFor(kSecond / 10);
-  there_.OnLoop([&] { there_.shard().RaiseTo(kLevelOfRequestSlots); });
-  const JobId job = there_.Enqueued(EnqueueInSlot(&there_, 1, 1));
-  for (Wire::Request& request : TakeRequests()) CarryOne(std::move(request));
-  EXPECT_EQ(here_.Enqueued(sent_[0]), job);
-}
-
-TEST_F(LeaderOrderTest, ShardBelowTheLevelOfSlotsRemembersEachId) {
-  ASSERT_LT(there_.shard().machine().level(), kLevelOfRequestSlots);
-  for (const uint64_t number : {1u, 2u, 1u}) SendInSlot(1, number);
-  Carry();
-  EXPECT_TRUE(sent_[2]->outcome.replayed);
-  EXPECT_EQ(Ready(there_), 2u);
 }
 
 TEST_F(LeaderOrderTest, IdleSessionIsReplacedBeforeCommandsUseIt) {

@@ -94,7 +94,7 @@ TEST_F(PlacedCommands, JobThatIsSetAsideWakesOnlyReservesThatKnowWaits) {
 
 TEST_F(PlacedCommands, RepliesCarryTheLeadersTimeAndLevel) {
   nodes_.node(1).events().RunFor(3'600'000'000);
-  const auto enqueue = nodes_.node(2).Enqueue("mail", "x", {.group = "needs level 6"});
+  const auto enqueue = nodes_.node(2).Enqueue("mail", "x");
   nodes_.RunFor(kSettleMillis);
   ASSERT_EQ(enqueue->status, absl::OkStatus());
   EXPECT_EQ(enqueue->now, nodes_.node(1).shard().machine().now());

@@ -15,6 +15,9 @@ constexpr RetryPolicy kRetry = {.max_attempts = 25,
                                 .backoff_max = LogDuration::Seconds(3600),
                                 .multiplier_percent = 200};
 
+constexpr PauseQueueCommand kNewestCommand = {
+    .queue = "mail", .duration = {}, .ends_only_holds = true};
+
 class ShardLevel : public ::testing::Test {
  protected:
   explicit ShardLevel(const TestNode::Options& options = {}) : node_(options) { node_.Start(); }
@@ -40,38 +43,23 @@ class ShardLevel : public ::testing::Test {
 };
 
 TEST_F(ShardLevel, RefusesNewCommandsBeforeItIsRaised) {
-  EXPECT_EQ(level(), kFirstLevel);
+  EXPECT_EQ(level(), kOldestServedLevel);
   const LogIndex before = node_.log().last();
-  const auto refused = Submit(MarkStateCommand{});
+  const auto refused = Submit(kNewestCommand);
   const absl::Status& status = node_.Await(refused).status;
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_NE(status.message().find("needs feature level 2"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("needs feature level 10"), std::string::npos) << status;
   EXPECT_NE(status.message().find("holdfast cluster upgrade"), std::string::npos) << status;
   EXPECT_EQ(node_.log().last(), before) << "nothing of it reaches the log";
 }
 
 TEST_F(ShardLevel, TakesNewCommandsOnceItIsRaised) {
-  RaiseTo(FeatureLevel(2));
-  EXPECT_EQ(level(), FeatureLevel(2));
-  EXPECT_TRUE(node_.Await(Submit(MarkStateCommand{})).status.ok());
-}
-
-TEST_F(ShardLevel, RefusesNewKindsOfReserveBeforeItIsRaised) {
-  RaiseTo(FeatureLevel(5));
-  node_.Enqueued(node_.Enqueue("mail", "x"));
-  ReserveRequest noted;
-  noted.queues = {"mail"};
-  ReserveRequest revised = noted;
-  noted.notes_start = true;
-  revised.revision = RevisionOf(*node_.shard().machine().FindQueue("mail"));
-  const LogIndex before = node_.log().last();
-  EXPECT_EQ(node_.Await(node_.Reserve(noted)).status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(node_.Await(node_.Reserve(revised)).status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(node_.log().last(), before);
+  RaiseTo(kNewestLevel);
+  EXPECT_EQ(level(), kNewestLevel);
+  EXPECT_TRUE(node_.Await(Submit(kNewestCommand)).status.ok());
 }
 
 TEST_F(ShardLevel, WaitingReserveWithAnOldRevisionLeavesTheJobToTheNext) {
-  RaiseTo(kLevelOfRevisions);
   ASSERT_TRUE(node_.Await(Submit(ConfigureQueueCommand{.queue = "mail"})).status.ok());
   ReserveRequest request;
   request.queues = {"mail"};
@@ -88,42 +76,7 @@ TEST_F(ShardLevel, WaitingReserveWithAnOldRevisionLeavesTheJobToTheNext) {
   EXPECT_EQ(node_.Await(second).outcome.grants.size(), 1u);
 }
 
-TEST_F(ShardLevel, ReserveThatWaitsThroughTheUpgradeKeepsItsSlot) {
-  RaiseTo(FeatureLevel(6));
-  ReserveRequest request;
-  request.queues = {"mail"};
-  request.wait = absl::Seconds(20);
-  request.request = {.session = {}, .digest_low = 7, .slot = {1, 2, 1}};
-  node_.Reserve(request);
-  node_.events().RunUntilIdle();
-  RaiseTo(kLevelOfRequestSlots);
-  node_.Reserve(request);
-  node_.events().RunUntilIdle();
-  for (const char* body : {"x", "y"}) node_.Enqueued(node_.Enqueue("mail", body));
-  EXPECT_TRUE(node_.shard().machine().Remembers(request.request));
-  EXPECT_FALSE(node_.shard().machine().Remembers({.session = {}, .digest_low = 7}));
-  EXPECT_EQ(node_.Await(node_.Reserve("mail", absl::ZeroDuration())).payloads.size(), 1u);
-}
-
-TEST_F(ShardLevel, OlderNodesCopyThatWaitsThroughTheUpgradeIsARepeat) {
-  RaiseTo(FeatureLevel(6));
-  const Answer<ExecuteResult> answers[2];
-  node_.OnLoop([&] {
-    RequestIdentity request = {.session = {}, .digest_low = 7, .slot = {1, 2, 1}};
-    for (const Answer<ExecuteResult>& answer : answers) {
-      Submission submission;
-      submission.command = EncodeCommand({request, DeleteCommand{{{JobId(1), LeaseToken(1)}}}});
-      submission.done = answer.Done();
-      node_.shard().Submit(std::move(submission));
-      request.slot = {};
-    }
-    node_.shard().RaiseTo(kLevelOfRequestSlots);
-  });
-  EXPECT_TRUE(node_.Await(answers[1]).outcome.replayed);
-}
-
 TEST_F(ShardLevel, SlotKeepsItsLastNumberThroughFlushesAndRestarts) {
-  RaiseTo(kLevelOfRequestSlots);
   const auto send = [this](uint64_t number) {
     const RequestIdentity request = {.session = {}, .digest_low = number, .slot = {1, 2, number}};
     return node_.Await(node_.Execute(DeleteCommand{.leases = {{JobId(1), LeaseToken(1)}}}, request))
@@ -145,15 +98,14 @@ TEST_F(ShardLevel, SlotKeepsItsLastNumberThroughFlushesAndRestarts) {
 }
 
 TEST_F(ShardLevel, KeepsItsLevelThroughARestart) {
-  RaiseTo(FeatureLevel(2));
+  RaiseTo(kNewestLevel);
   node_.Flush();
   node_.Crash();
   node_.Start();
-  EXPECT_EQ(level(), FeatureLevel(2));
+  EXPECT_EQ(level(), kNewestLevel);
 }
 
 TEST_F(ShardLevel, MarksItsStateBesideOtherCommandsOnly) {
-  RaiseTo(FeatureLevel(2));
   node_.Enqueued(node_.Enqueue("mail", "x"));
   const Applier::StateMark first = node_.shard().applier().mark();
   EXPECT_EQ(first.index, node_.shard().applied().index);
@@ -164,44 +116,61 @@ TEST_F(ShardLevel, MarksItsStateBesideOtherCommandsOnly) {
   EXPECT_GT(node_.shard().applier().mark().index, first.index);
 }
 
-TEST_F(ShardLevel, MarksNothingAtTheFirstLevel) {
-  node_.Enqueued(node_.Enqueue("mail", "x"));
+class OldData : public ShardLevel {
+ protected:
+  OldData() : ShardLevel({.level = kFirstLevel}) {}
+};
+
+TEST_F(OldData, ServesNoClientUntilItIsRaised) {
+  RaiseTo(FeatureLevel(8));
+  const LogIndex before = node_.log().last();
+  EXPECT_TRUE(absl::IsUnavailable(node_.Await(node_.Enqueue("mail", "x")).status));
+  EXPECT_TRUE(absl::IsUnavailable(node_.Await(node_.Reserve("mail", absl::Seconds(1))).status));
+  EXPECT_TRUE(absl::IsUnavailable(node_.Await(node_.Ask(QueueQuery{"mail"})).status));
+  EXPECT_EQ(node_.log().last(), before);
+  RaiseTo(kOldestServedLevel);
+  EXPECT_TRUE(node_.Await(node_.Enqueue("mail", "x")).status.ok());
+}
+
+TEST_F(OldData, TakesHousekeepingWithoutAMark) {
+  RaiseTo(FeatureLevel(8));
+  EXPECT_TRUE(node_.Await(Submit(PutCatalogCommand{{{"token/a", "1"}}})).status.ok());
   EXPECT_EQ(node_.shard().applier().mark().index, LogIndex());
+}
+
+TEST_F(OldData, GetsNoDefaultRetryPolicy) {
+  RaiseTo(kOldestServedLevel);
+  EXPECT_EQ(default_retry(), RetryPolicy());
 }
 
 class NewCluster : public ShardLevel {
  protected:
-  NewCluster() : ShardLevel({.new_default_retry = kRetry}) {}
+  NewCluster() : ShardLevel({.new_default_retry = kRetry, .level = kFirstLevel}) {}
 };
 
 TEST_F(NewCluster, BeginsWithADefaultRetryPolicy) {
   EXPECT_EQ(default_retry(), RetryPolicy());
-  RaiseTo(kLevelOfDefaultRetry);
+  RaiseTo(kOldestServedLevel);
   EXPECT_EQ(default_retry(), kRetry);
 }
 
 TEST_F(NewCluster, KeepsAChangedDefaultThroughRestartsAndUpgrades) {
-  RaiseTo(kLevelOfDefaultRetry);
+  RaiseTo(kOldestServedLevel);
   RetryPolicy other;
   other.max_attempts = 3;
   ASSERT_TRUE(node_.Await(Submit(PutDefaultRetryCommand{other})).status.ok());
   node_.Flush();
   node_.Crash();
   node_.Start();
-  RaiseTo(kLevelOfDefaultRetry);
+  RaiseTo(kOldestServedLevel);
   EXPECT_EQ(default_retry(), other);
 }
 
 // It was made by a version without defaults, and is upgraded.
 TEST_F(NewCluster, GivesNoDefaultToAShardThatHadALevel) {
   RaiseTo(FeatureLevel(2));
-  RaiseTo(kLevelOfDefaultRetry);
-  EXPECT_EQ(level(), kLevelOfDefaultRetry);
-  EXPECT_EQ(default_retry(), RetryPolicy());
-}
-
-TEST_F(ShardLevel, AnUpgradeFromTheFirstLevelBringsNoDefault) {
-  RaiseTo(kLevelOfDefaultRetry);
+  RaiseTo(kOldestServedLevel);
+  EXPECT_EQ(level(), kOldestServedLevel);
   EXPECT_EQ(default_retry(), RetryPolicy());
 }
 

@@ -39,7 +39,6 @@ class GroupLists : public testing::Test {
 
   GroupLists() : node_(MostlyCold()) {
     node_.Start();
-    node_.OnLoop([&] { node_.shard().RaiseTo(kLevelOfGroups); });
     node_.events().RunUntilIdle();
     QueueOptions options;
     options.group_failure = GroupFailure::kStop;

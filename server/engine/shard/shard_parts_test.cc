@@ -28,9 +28,8 @@ std::string SplitBody() {
 
 class PartsTest : public testing::Test {
  protected:
-  void Start(FeatureLevel level = kNewestLevel) {
+  void Start() {
     node_.Start();
-    node_.OnLoop([&] { node_.shard().RaiseTo(level); });
     node_.Enqueued(node_.Enqueue("mail", "a small job"));
     node_.log().SetCommits(ScriptedLog::Commits::kByHand);
   }
@@ -58,24 +57,9 @@ class PartsTest : public testing::Test {
     EXPECT_TRUE(node_.fatal().empty());
   }
 
-  TestNode node_{{.overlay_bytes_max = 8 << 20}};
+  TestNode node_{{.overlay_bytes_max = 8 << 20, .level = kNewestLevel}};
   const std::string body_ = SplitBody();
 };
-
-TEST_F(PartsTest, CommandInASlotRunsOnceIfTheLevelRisesBetweenItsParts) {
-  Start(FeatureLevel(6));
-  const auto send = [this] {
-    EnqueueEncoder command({.session = {}, .digest_low = 7, .slot = {1, 2, 1}}, "video", 0);
-    command.Add(JobSpec(), PayloadView{.body = body_});
-    node_.router().Enqueue("video", std::move(command), Answer<ExecuteResult>().Done(), kNoClient);
-  };
-  send();
-  Commit(2);
-  node_.OnLoop([&] { node_.shard().RaiseTo(kLevelOfRequestSlots); });
-  send();
-  ExpectExactlyOneVideo();
-  EXPECT_TRUE(node_.shard().machine().Remembers({.session = {}, .digest_low = 7}));
-}
 
 TEST_F(PartsTest, OtherQueuesGoBetweenThePartsAndTheSameQueueWaits) {
   Start();
@@ -97,14 +81,6 @@ TEST_F(PartsTest, WaitingReserveGetsTheWholeBody) {
   CommitTheRest();
   ASSERT_EQ(reserve->payloads.size(), 1u);
   EXPECT_TRUE(DecodePayload(reserve->payloads[0].bytes)->body == body_);
-}
-
-TEST_F(PartsTest, CommandStaysWholeAtALowerFeatureLevel) {
-  Start(kLevelOfRequestShares);
-  const auto video = node_.Enqueue("video", body_);
-  Commit(1);
-  EXPECT_TRUE(video.has_value());
-  EXPECT_GT(LastEntryBytes(), body_.size());
 }
 
 TEST_F(PartsTest, CommandStaysWholeWithoutSmallJobs) {

@@ -37,7 +37,6 @@ class RecordQueries : public testing::Test {
 
   RecordQueries() : node_(MostlyCold()) {
     node_.Start();
-    node_.OnLoop([&] { node_.shard().RaiseTo(kLevelOfHistory); });
     node_.events().RunUntilIdle();
   }
 

@@ -23,9 +23,8 @@ constexpr int64_t kPacedMicros = (kMassJobs - BulkPace::kBurstJobs) * BulkPace::
 
 class MassEventTest : public testing::Test {
  protected:
-  void StartWithJobsDueInASecond(FeatureLevel level) {
+  void StartWithJobsDueInASecond() {
     node_.Start();
-    node_.OnLoop([&] { node_.shard().RaiseTo(level); });
     JobSpec spec;
     spec.delay = LogDuration::Seconds(1);
     for (int64_t i = 0; i < kMassJobs; ++i) node_.Enqueue("mass", "x", spec);
@@ -42,17 +41,17 @@ class MassEventTest : public testing::Test {
         node_.shard().machine().FindQueue(queue)->counts[static_cast<int>(JobState::kReady)]);
   }
 
-  TestNode node_{{.overlay_bytes_max = UINT64_MAX}};
+  TestNode node_{{.overlay_bytes_max = UINT64_MAX, .level = kNewestLevel}};
 };
 
 TEST_F(MassEventTest, RunsAtFullSpeedWithoutClients) {
-  StartWithJobsDueInASecond(kNewestLevel);
+  StartWithJobsDueInASecond();
   node_.events().RunFor(kSecond + 1000);
   EXPECT_EQ(Ready("mass"), kMassJobs);
 }
 
 TEST_F(MassEventTest, IsPacedBesideAClient) {
-  StartWithJobsDueInASecond(kNewestLevel);
+  StartWithJobsDueInASecond();
   RunBesideAClient(kSecond + kPacedMicros / 2);
   EXPECT_GT(Ready("mass"), kMassJobs / 2);
   EXPECT_LT(Ready("mass"), kMassJobs * 3 / 4);
@@ -61,7 +60,7 @@ TEST_F(MassEventTest, IsPacedBesideAClient) {
 }
 
 TEST_F(MassEventTest, EndsAfterTheClientHasLeft) {
-  StartWithJobsDueInASecond(kNewestLevel);
+  StartWithJobsDueInASecond();
   RunBesideAClient(kSecond + 10'000);
   ASSERT_LT(Ready("mass"), kMassJobs);
   node_.events().RunFor(BulkPace::kQuietMicros + 10'000);
@@ -70,7 +69,7 @@ TEST_F(MassEventTest, EndsAfterTheClientHasLeft) {
 
 // A waiting worker got its job only after the other queue's whole backlog had been worked off.
 TEST_F(MassEventTest, DoesNotHoldUpAnotherQueuesDelay) {
-  StartWithJobsDueInASecond(kNewestLevel);
+  StartWithJobsDueInASecond();
   JobSpec spec;
   spec.delay = LogDuration::Micros(kSecond + 50'000);
   node_.Enqueue("other", "x", spec);
@@ -81,20 +80,9 @@ TEST_F(MassEventTest, DoesNotHoldUpAnotherQueuesDelay) {
   EXPECT_LT(Ready("mass"), kMassJobs / 2);
 }
 
-TEST_F(MassEventTest, GoesOldestFirstAtALowerFeatureLevel) {
-  StartWithJobsDueInASecond(kLevelOfRequestShares);
-  JobSpec spec;
-  spec.delay = LogDuration::Micros(kSecond + 50'000);
-  node_.Enqueue("other", "x", spec);
-  RunBesideAClient(kSecond + 70'000);
-  EXPECT_EQ(Ready("other"), 0);
-  RunBesideAClient(kPacedMicros);
-  EXPECT_EQ(Ready("other"), 1);
-}
-
 // They ran at once but were charged, so everything that could rest paid their debt.
 TEST_F(MassEventTest, SmallKicksDoNotHoldUpALargeJob) {
-  StartWithJobsDueInASecond(kNewestLevel);
+  StartWithJobsDueInASecond();
   for (int64_t kicked = 0; kicked < kMassJobs; kicked += 500) {
     node_.Enqueue("neighbour", "x");
     ASSERT_EQ(node_.Await(node_.Execute(KickCommand{"mass", 500})).outcome.number.jobs(), 500u);

@@ -122,6 +122,12 @@ class LeadershipEnds : public ::testing::Test {
       : node_({.proposer = {.entry_commands_max = 1, .entries_in_flight_max = 1},
                .commits = kByHand}) {
     node_.Start();
+    // A mark precedes the first command, and would take the only entry in flight.
+    node_.Enqueue("first", "x");
+    for (int entry = 0; entry < 2; ++entry) {
+      node_.events().RunUntilIdle();
+      node_.Commit();
+    }
     proposed_ = node_.Enqueue("mail", "proposed");
     pending_ = node_.Enqueue("mail", "pending");
     waiting_ = node_.Reserve("other", absl::Seconds(60));

@@ -100,15 +100,14 @@ void AddGoldenMessageCommands(GoldenLines* lines) {
           .arrivals = {Arrival{.job = job, .inherited = {{LogTime::FromMicros(5), reset}}}}});
 }
 
-}  // namespace
-
-GoldenLines GoldenKeyCommands(DedupScope scope) {
+// A command for each place where a dedup key can be.
+GoldenLines GoldenKeyCommands() {
   JobSpec spec;
   spec.dedup_key = "order-7";
-  spec.dedup_scope = scope;
+  spec.dedup_scope = DedupScope::kNaming;
   const std::string addressed = EncodeAddressedJob("q", spec, {}, JoinsBatch::kNo);
   const AddressedJob job = *DecodeAddressedJob(addressed);
-  const std::string_view schedule = scope == DedupScope::kNaming ? "\x03\x08\x01" : "\x01";
+  const std::string_view schedule = "\x03\x08\x01";
   const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
   return {
       {"command.enqueue_naming",
@@ -130,8 +129,10 @@ GoldenLines GoldenKeyCommands(DedupScope scope) {
   };
 }
 
+}  // namespace
+
 GoldenLines GoldenLevel8Commands() {
-  GoldenLines lines = GoldenKeyCommands(DedupScope::kNaming);
+  GoldenLines lines = GoldenKeyCommands();
   lines.emplace_back("command.raise_level_to_8",
                      EncodeCommand({{}, RaiseLevelCommand{FeatureLevel(8)}}));
   lines.emplace_back(

@@ -8,9 +8,6 @@
 
 namespace holdfast {
 
-// A command for each place where a dedup key can be.
-GoldenLines GoldenKeyCommands(DedupScope scope);
-
 GoldenLines GoldenLevel8Commands();
 // The rows of jobs are variations of `plain`.
 GoldenLines GoldenLevel8Rows(const Job& plain);

@@ -121,17 +121,6 @@ TEST_F(IronApi, DrainingNodeRefusesReserves) {
   EXPECT_TRUE(engine_.reserves().empty());
 }
 
-TEST_F(IronApi, LeaderOfAnOlderVersionGives409) {
-  engine_.on_command = [](const DecodedCommand&) {
-    ExecuteResult result;
-    result.status = absl::InvalidArgumentError(
-        "a forwarded command: it needs feature level 6, and this version supports 5: start a newer "
-        "version of holdfast");
-    return result;
-  };
-  EXPECT_EQ(Send("POST", "/webhook", "x").response.get().status, 409);
-}
-
 // Clients repeat a request after a 503.
 TEST_F(IronApi, Answers503OnlyIfNothingWasApplied) {
   absl::Status trouble;

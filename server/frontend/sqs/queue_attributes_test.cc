@@ -53,23 +53,15 @@ TEST(SqsQueueAttributes, InvalidLabelsAreHarmless) {
   EXPECT_FALSE(AcceptsLettersFrom(queue, "mail"));
 }
 
-// Nodes of version 0.2 may still serve such a cluster.
-TEST(SqsQueueAttributes, Level6GetsTheOptionsOfVersion02) {
-  const AttributeRules rules = {.level = kLevelOfLabels, .delay_seconds_max = 3600};
+TEST(SqsQueueAttributes, QueueThatVersion02StoredKeepsItsTimeout) {
   QueueRecord queue;
-  ASSERT_FALSE(DraftQueue("mail", {{"VisibilityTimeout", "30"}}, rules, &queue));
-  const QueueOptions released = {.retry = {.backoff_max = kBackoffLongest},
-                                 .ttl = LogDuration::Seconds(345'600),
-                                 .on_expiry = ExpiryAction::kDelete};
-  EXPECT_TRUE(queue.options == released);
+  queue.name = "mail";
+  queue.options = {.retry = {.backoff_max = kBackoffLongest},
+                   .ttl = LogDuration::Seconds(345'600),
+                   .on_expiry = ExpiryAction::kDelete};
   EXPECT_EQ(ShownText(queue, "VisibilityTimeout"), "30");
-
   queue.options.default_lease = LogDuration::Seconds(600);
   EXPECT_EQ(ShownText(queue, "VisibilityTimeout"), "600");
-  ASSERT_FALSE(ApplyAttributes({{"VisibilityTimeout", "30"}}, rules, &queue));
-  EXPECT_EQ(ShownText(queue, "VisibilityTimeout"), "30");
-  EXPECT_EQ(queue.options.default_lease, LogDuration::Seconds(600));
-  EXPECT_TRUE(ApplyAttributes({{"DelaySeconds", "901"}}, rules, &queue));
 }
 
 TEST(SqsQueueAttributes, TagsCannotReachSettings) {

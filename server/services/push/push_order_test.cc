@@ -25,12 +25,11 @@ class PushOrderTest : public ::testing::Test, private PushSender {
   static constexpr int64_t kSecond = 1'000'000;
   using Bodies = std::vector<std::string>;
 
-  PushOrderTest() : node_({.overlay_bytes_max = 1 << 30}) { node_.Start(); }
+  PushOrderTest() : node_({.overlay_bytes_max = 1 << 30, .level = kNewestLevel}) { node_.Start(); }
   ~PushOrderTest() override { node_.Crash(); }
 
   // The URL "slow" needs a second for a job, and "quick" no time. Other names are queues.
-  void Subscribe(const std::vector<std::string>& names, FeatureLevel level = kNewestLevel) {
-    node_.OnLoop([this, level] { node_.shard().RaiseTo(level); });
+  void Subscribe(const std::vector<std::string>& names) {
     PushSettings settings;
     settings.concurrency = 1;
     for (const std::string& name : names) {
@@ -181,12 +180,6 @@ TEST_F(PushOrderTest, JobsOfOneGroupShareCommits) {
   Put(Numbers(600), Spec("g"));
   Commit(12);
   EXPECT_EQ(Count(JobState::kReady, "b"), 600u);
-}
-
-TEST_F(PushOrderTest, GroupIsCopiedBelowTheLevelOfChains) {
-  Subscribe({"a"}, kLevelOfPushFilters);
-  Put(Numbers(50), Spec("g"));
-  EXPECT_EQ(Copies("a"), Numbers(50));
 }
 
 TEST_F(PushOrderTest, ChainThatBreaksKeepsTheOrderAndCopiesOnce) {

@@ -55,7 +55,6 @@ class PusherTest : public ::testing::Test, private PushSender {
 
   void Boot() {
     node_.Start();
-    node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPush); });
     pusher_ = std::make_unique<Pusher>(node_.shard().works(), &node_.router(),
                                        static_cast<PushSender*>(this));
     pusher_->Start();
@@ -589,7 +588,6 @@ TEST_F(PusherTest, StrictGroupsAndRunsStayInOrderThroughFailures) {
 
 TEST_F(PusherTest, JobsThatWereReservedAheadAreNotSentAfterAPauseOrTheirEnd) {
   settings_.concurrency = 1;
-  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfGroupOverrides); });
   JobSpec spec;
   const std::vector<CommandBody> commands = {
       PauseQueueCommand{.queue = "q", .duration = LogDuration::Max()},

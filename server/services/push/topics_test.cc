@@ -30,7 +30,6 @@ class TopicsTest : public ::testing::Test, private PushSender {
                       .backoff_max = LogDuration::Seconds(7200)};
     options_.keep_finished = LogDuration::Seconds(100'000);
     node_.Start();
-    node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPushFilters); });
     pusher_ = std::make_unique<Pusher>(node_.shard().works(), &node_.router(),
                                        static_cast<PushSender*>(this));
     pusher_->Start();
@@ -169,7 +168,6 @@ TEST_F(TopicsTest, JobOfAStrictGroupIsPutAsideAndWokenWithoutAnAttempt) {
   options_.group_failure = GroupFailure::kWait;
   answer_ = {.status_code = 429, .retry_after = LogDuration::Seconds(600)};
   Subscribe({ToHook("paid"), ToQueue("a", "other")});
-  node_.OnLoop([this] { node_.shard().RaiseTo(kLevelOfPushWakes); });
   Publish("0", kPaid);
   Run(kSecond);
   answer_ = {.status_code = 200};

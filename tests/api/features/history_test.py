@@ -8,7 +8,6 @@ from tests.api.features.feature_node import FeatureNode
 from tests.api.http.http_node import JSON
 
 
-
 class HistoryTest(unittest.TestCase):
     def start(self, **settings: Any) -> FeatureNode:
         self.node = FeatureNode(self, **settings).wait_ready()

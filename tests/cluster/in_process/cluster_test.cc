@@ -136,8 +136,7 @@ TEST(Cluster, FollowerThatWasAwayForLongIsGivenTheState) {
 }
 
 TEST(Cluster, LeadersAreSpreadAlsoWhenANodeGoesAndComesBack) {
-  TestCluster::Options options = {.shards = 6, .members_level = kNewestLevel};
-  options.cluster.placement_parts.disk = [] { return DiskFacts(); };
+  TestCluster::Options options = {.shards = 6};
   options.cluster.duties.balance_every_micros = 50'000;
   options.cluster.duties.balance_after_micros = 300'000;
   TestCluster cluster(options);

@@ -56,6 +56,7 @@ Result AnswerOf(const Ask& ask) {
 }  // namespace
 
 TestCluster::TestCluster(Options options) : options_(std::move(options)), path_(NewFolder()) {
+  options_.cluster.placement_parts.disk = [] { return DiskFacts(); };
   KeepLibrary();
   for (uint64_t i = 1; i <= options_.nodes; ++i) {
     Node& node = nodes_.emplace_back();
@@ -109,6 +110,7 @@ void TestCluster::Start(NodeId id) {
   node.cluster =
       std::make_unique<ClusterNode>(options_.cluster, node.engine.get(), node.membership.get());
   Must(node.engine->Start(node.cluster->peers()));
+  node.engine->RaiseTo(kNewestLevel);
   GrpcServerOptions grpc;
   grpc.listen = node.address.empty() ? "127.0.0.1:0" : node.address;
   grpc.loops = {node.engine->first_loop()};
@@ -125,7 +127,7 @@ void TestCluster::Start(NodeId id) {
 void TestCluster::TellMembers() {
   MembersView view;
   view.version = ++members_version_;
-  view.level = options_.members_level;
+  view.level = kNewestLevel;
   for (const Node& node : nodes_) {
     view.members[node.id] = {.node = node.id, .disk = DiskOf(node.id), .address = node.address};
   }

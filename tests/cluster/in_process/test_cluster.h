@@ -38,7 +38,6 @@ class TestCluster {
     // Of all nodes; identity, initial voters and members are filled in.
     NodeEngine::Options engine = {};
     ClusterNode::Options cluster = {};
-    FeatureLevel members_level = kFirstLevel;
   };
 
   // Makes the nodes and starts none.

@@ -18,14 +18,17 @@ namespace {
 void TryRequest(std::string_view bytes) {
   const absl::StatusOr<ForwardRequest> request = DecodeForwardRequest(bytes);
   if (!request.ok() || !DecodeCommand(request->command).ok()) return;
-  const std::string once = EncodeForwardRequest(request->repeated, request->command, {},
-                                                request->link, request->asker, request->slot);
+  const std::string once =
+      EncodeForwardRequest(request->repeated, request->command, {}, request->link, request->asker);
   // A link's numbers may have been written with more bytes than they need.
-  if (request->link.chain == 0 && request->asker == NodeId()) CHECK(once == bytes);
+  // The encoder always sets flag 2.
+  if (request->link.chain == 0 && request->asker == NodeId() && (bytes[1] & 2) != 0) {
+    CHECK(once == bytes);
+  }
   const absl::StatusOr<ForwardRequest> second = DecodeForwardRequest(once);
   CHECK(second.ok());
-  CHECK(EncodeForwardRequest(second->repeated, second->command, {}, second->link, second->asker,
-                             second->slot) == once);
+  CHECK(EncodeForwardRequest(second->repeated, second->command, {}, second->link, second->asker) ==
+        once);
 }
 
 void TryReply(std::string_view bytes) {

@@ -31,23 +31,21 @@ DeleteCommand OneDelete() {
 TEST(ForwardCodec, BytesAreThoseOfTheFormat) {
   const std::string command = EncodeCommand({.request = {}, .body = OneDelete()});
   EXPECT_EQ(Hex(EncodeForwardRequest(false, command, {})),
-            "0100"
+            "0102"
             "0400"
             "011502");
   EXPECT_EQ(Hex(EncodeForwardRequest(true, command, kSession)),
-            "0101"
+            "0103"
             "0401ac020705"
             "011502");
   EXPECT_EQ(
       Hex(EncodeForwardRequest(true, command, {}, {.sender = 300, .chain = 2, .position = 9})),
-      "0201"
+      "0203"
       "ac020209"
       "0400"
       "011502");
-  EXPECT_EQ(Hex(EncodeForwardRequest(false, command, {}, {}, {}, ForwardedSlot::kKept)),
-            "0102"
-            "0400"
-            "011502");
+  // Version 0.5.0 sends its own commands without flag 2.
+  EXPECT_EQ(DecodeForwardRequest(std::string("\1\0", 2) + command)->command, command);
   ExecuteResult refused;
   refused.status = absl::ResourceExhaustedError("full");
   refused.retry_after = absl::Milliseconds(1);

@@ -58,7 +58,7 @@ TEST(WatchCodec, ValuesOutOfRangeAreRefused) {
 TEST(WatchCodec, CommandsOfAPlacedClusterNameTheAskerAndGetItsFacts) {
   const std::string request =
       EncodeForwardRequest(true, "", {}, {.sender = 300, .chain = 2, .position = 9}, NodeId(7));
-  EXPECT_EQ(absl::BytesToHexString(request), "030107ac020209");
+  EXPECT_EQ(absl::BytesToHexString(request), "030307ac020209");
   EXPECT_EQ(DecodeForwardRequest(request)->asker, NodeId(7));
   EXPECT_FALSE(DecodeForwardRequest(absl::HexStringToBytes("030000000000")).ok());
   EXPECT_FALSE(DecodeForwardRequest(absl::HexStringToBytes("030007010000")).ok());

@@ -13,18 +13,18 @@ PlacedNodes::PlacedNodes(uint64_t nodes) {
     member->owner = this;
     member->number = n;
     const auto on_lost = [member] { ++member->losses; };
-    member->node = std::make_unique<TestNode>(TestNode::Options{
-        .self = ReplicaId(n), .forwarder = member, .node = NodeId(n), .on_lost = on_lost});
+    member->node = std::make_unique<TestNode>(TestNode::Options{.self = ReplicaId(n),
+                                                                .forwarder = member,
+                                                                .node = NodeId(n),
+                                                                .on_lost = on_lost,
+                                                                .level = kNewestLevel});
     TestNode* const made = member->node.get();
     CHECK_EQ(made->StartFollowing(), absl::OkStatus());
     member->server.emplace(
         ForwardServer::Options{
             .holders = &made->holders(), .on_lost = on_lost, .watches = &member->watches},
         &made->loop(), &made->shard());
-    made->OnLoop([made] {
-      made->shard().RaiseTo(kNewestLevel);
-      made->leader_client().SetRole({.is_placed = true, .has_copy = false});
-    });
+    made->OnLoop([made] { made->leader_client().SetRole({.is_placed = true, .has_copy = false}); });
   }
   Lead(1);
 }

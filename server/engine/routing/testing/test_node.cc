@@ -58,7 +58,12 @@ absl::Status TestNode::StartFollowing() {
   large_reader_ = std::make_unique<SimulatedExecutor>(&events_);
   MakeShards();
   absl::Status status;
-  for (const auto& replica : replicas_->all()) OnLoop([&] { status.Update(replica->Start()); });
+  for (const auto& replica : replicas_->all()) {
+    OnLoop([&] {
+      status.Update(replica->Start());
+      replica->shard()->RaiseTo(options_.level);
+    });
+  }
   events_.RunUntilIdle();  // what is read back is applied
   return status;
 }
@@ -67,6 +72,10 @@ void TestNode::Start() {
   const absl::Status status = StartFollowing();
   CHECK_EQ(status, absl::OkStatus());
   for (auto& log : logs_) OnLoop([&log] { log->Lead(); });
+  events_.RunUntilIdle();
+  for (uint32_t i = 0; i < options_.shards; ++i) {
+    if (shard(i).machine().level() < options_.level) Commit(SIZE_MAX, i);
+  }
   events_.RunUntilIdle();
 }
 

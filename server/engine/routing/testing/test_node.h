@@ -29,6 +29,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "base/testing/simulated_executor.h"
+#include "queue/model/feature_level.h"
 #include "server/engine/assembly/replica_assembly.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/router.h"
@@ -82,12 +83,13 @@ class TestNode {
     NodeId node = NodeId(1);
     std::function<void()> on_lost = nullptr;  // replaces the announcement of a loss
     uint64_t node_hot_jobs_max = 0;
+    FeatureLevel level = kOldestServedLevel;  // each start asks the shards for it
   };
 
   explicit TestNode(const Options& options);
   ~TestNode();
 
-  // Restores every shard, replays its log, and leads it. CHECKs that this goes well.
+  // Restores every shard, replays its log, leads it and raises it. CHECKs that this goes well.
   void Start();
   // Restores and replays only; the first error of a shard, after which only Crash() may follow.
   absl::Status StartFollowing();
