@@ -34,7 +34,7 @@ func newAttempt(w *Worker, message *pb.Job) *attempt {
 	a.ctx.Init(w.working)
 	a.lease = keepLease(w.settler, message, a.interrupt)
 	a.job = newRawJob(a)
-	a.flow = workflow{job: a.job, allowsWaits: message.AllowsWaits, resends: message.ResendChildren}
+	a.flow = workflow{job: a.job, resends: message.ResendChildren}
 	a.flow.branches.probe = stackProbe
 	w.leases.add(a.lease)
 	return a
@@ -181,6 +181,8 @@ func (a *attempt) giveBack(verdict Verdict, withResets *pb.CompleteRequest) Verd
 	var report *pb.FailureReport
 	if verdict.outcome != Snoozed {
 		report = failureReport(verdict.cause, a.w.options.Name)
+	} else if needsUpgrade(verdict.cause) {
+		a.warn("job kept for later, because the server needs an upgrade", "error", verdict.cause)
 	}
 	if a.w.options.OnOutcome == nil { // An error may hold much memory, and the server may be away.
 		verdict.cause = nil

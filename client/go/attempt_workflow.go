@@ -70,7 +70,7 @@ func (a *attempt) store(ctx context.Context, what string, take func() *pb.AddSte
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rows.catchUp(rows)
-	w.progressed = w.progressed || w.allowsWaits && has(pb.StepKind_STEP_KIND_VALUE)
+	w.progressed = w.progressed || has(pb.StepKind_STEP_KIND_VALUE)
 	return nil
 }
 
@@ -130,7 +130,7 @@ func (a *attempt) addSteps(
 	switch {
 	case verdict.settled:
 		a.lease.lose(ErrLeaseLost)
-	case verdict.outcome == Snoozed:
+	case verdict.outcome == Snoozed && !needsUpgrade(verdict):
 		return Retry(fmt.Errorf("could not store %s: %w", what, context.Cause(ctx)))
 	case verdict.outcome == Lost && leaseEnded(verdict.cause):
 		a.lease.lose(a.lease.causeOf(verdict.cause))

@@ -58,7 +58,7 @@ func fromBareStatus(code codes.Code, text string) *Error {
 	case temporaryTexts.MatchString(text), code == codes.DeadlineExceeded,
 		code == codes.Canceled && !strings.Contains(text, "RST_STREAM"):
 	case text == "":
-		e.foreign, e.mayLackMethod = "gRPC status "+code.String(), code == codes.Unimplemented
+		e.foreign = "gRPC status " + code.String()
 	default:
 		e.foreign = fmt.Sprintf("gRPC status %v, %+.*q", code, foreignRunesMax, text)
 	}

@@ -30,7 +30,7 @@ type BatchOptions struct {
 	//
 	// A batch succeeds exactly if all the work that was added is done. It adopts the earlier job of
 	// a duplicate, and counts kicked jobs again. Below feature level 10, only a strict batch does
-	// this. Requires feature level 7.
+	// this.
 	Strict bool
 }
 

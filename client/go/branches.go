@@ -66,7 +66,7 @@ func (w *workflow) block(events ...awaitable) error {
 	}
 	isAlone := me == handlerBranch && w.branches.gate == nil && len(w.rows.late) == 0 &&
 		w.branches.line.held == 0 && w.skippedPatch(w.waitsAreOld) == ""
-	if w.suspended || isAlone || !w.allowsWaits {
+	if w.suspended || isAlone {
 		w.suspend()
 	} else {
 		w.park()
@@ -136,8 +136,6 @@ func (w *workflow) arrive(name string) {
 		}
 		b.reached[name] = true
 	case !w.suspended || !b.tell(w.currentBranch()):
-	case !w.allowsWaits:
-		w.warn(warnings.WorkflowNeedsUpgrade, "The step %q of a goroutine starts late.", name)
 	case w.sealed || w.rows.lateNotes >= lateNotesMax || slices.Contains(w.rows.late, name):
 		w.warn(warnings.BranchOutOfStep, "The step %q came after the suspension.", name)
 	case len(b.late) < lateNamesMax && checkStepName(name) == nil:

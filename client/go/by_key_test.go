@@ -3,13 +3,11 @@ package holdfast_test
 import (
 	"context"
 	"errors"
-	"net"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -22,17 +20,12 @@ import (
 type keyProxy struct {
 	pb.UnimplementedHoldfastServer
 	node       pb.HoldfastClient
-	dropsKeys  bool   // As version 0.2.0 does.
 	beforeWait func() // Runs before the first wait by id, which then fails as in a failover.
 	afterLoss  func() // Runs after the first DeleteJobs, whose response is then lost.
 	acted      atomic.Bool
 }
 
 var errReset = status.Error(codes.Unavailable, "connection reset")
-
-func (*keyProxy) UpdateGroup(context.Context, *pb.UpdateGroupRequest) (*pb.JobGroup, error) {
-	return nil, errNoMethod
-}
 
 // withDetails undoes the client's conversion, so that the reason passes the proxy.
 func withDetails[T any](response T, err error) (T, error) {
@@ -45,18 +38,13 @@ func withDetails[T any](response T, err error) (T, error) {
 }
 
 func (p *keyProxy) Peek(ctx context.Context, r *pb.PeekRequest) (*pb.PeekResponse, error) {
-	if p.dropsKeys {
-		r.Target = nil
-	}
 	return withDetails(p.node.Peek(ctx, r))
 }
 
 func (p *keyProxy) WaitForJob(
 	ctx context.Context, r *pb.WaitForJobRequest,
 ) (*pb.WaitForJobResponse, error) {
-	if p.dropsKeys {
-		r.Key = nil
-	} else if r.JobId != 0 && !p.acted.Swap(true) {
+	if r.JobId != 0 && !p.acted.Swap(true) {
 		p.beforeWait()
 		return nil, errReset
 	}
@@ -66,11 +54,8 @@ func (p *keyProxy) WaitForJob(
 func (p *keyProxy) DeleteJobs(
 	ctx context.Context, r *pb.DeleteJobsRequest,
 ) (*pb.DeleteJobsResponse, error) {
-	if p.dropsKeys {
-		r.Key = nil
-	}
 	response, err := p.node.DeleteJobs(ctx, r)
-	if !p.dropsKeys && !p.acted.Swap(true) {
+	if !p.acted.Swap(true) {
 		p.afterLoss()
 		return nil, errReset
 	}
@@ -79,12 +64,8 @@ func (p *keyProxy) DeleteJobs(
 
 func (s *scene) behind(proxy *keyProxy) *holdfast.Client {
 	proxy.node = s.hf.API()
-	missing := grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return errNoMethod })
-	server, listener := grpc.NewServer(missing), must(net.Listen("tcp", "127.0.0.1:0"))
-	pb.RegisterHoldfastServer(server, proxy)
-	go server.Serve(listener)
-	client := holdfast.MustConnect(listener.Addr().String(), holdfast.WithTimeout(patience))
-	s.Cleanup(func() { client.Close(); server.Stop() })
+	client := holdfast.MustConnect(serveAsNode(s, proxy), holdfast.WithTimeout(patience))
+	s.Cleanup(func() { client.Close() })
 	return client
 }
 
@@ -155,22 +136,4 @@ func TestJobIsFoundByItsKey(t *testing.T) {
 			equal(s, string(must(s.hf.GetJobByKey(s.ctx, s.name, key)).Body), "2")
 		},
 	})
-}
-
-func TestOldNodeIsNamedAsTooOld(t *testing.T) {
-	s := &scene{fixture: start(t)}
-	old := s.behind(&keyProxy{dropsKeys: true})
-	refused := func(_ any, err error) {
-		t.Helper()
-		failure, _ := errors.AsType[*holdfast.Error](err)
-		if failure == nil || failure.Reason != "SERVER_TOO_OLD" || failure.OutcomeUnknown {
-			t.Errorf("got %v", err)
-		}
-	}
-	refused(old.GetJobByKey(s.ctx, "q", "k"))
-	refused(holdfast.WaitByKey[int](s.ctx, old, "q", "k", nil))
-	refused(nil, old.CancelJobByKey(s.ctx, "q", "k"))
-	refused(old.PauseGroup(s.ctx, "q", "g"))
-	refused(old.Subscribe(s.ctx, "q", holdfast.Subscriber{Queue: "billing"}))
-	refused(old.Unsubscribe(s.ctx, "q", "billing"))
 }

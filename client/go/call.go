@@ -28,12 +28,18 @@ type call struct {
 	attempt  time.Duration // How long a node may take before the next one is tried. 0: the default.
 	stream   bool          // This Enqueue may use the node's stream.
 	unsure   bool          // An attempt may have been executed.
+	level    uint32        // Below this feature level, a node would misread the request. 0: none.
 	prepare  func()        // Updates the request before each attempt. It may be nil.
 
 	endsAtLimit bool // The caller waits for room itself, so that it can report the wait.
 
 	// If set, an attempt goes on after its limit, and the first response of any attempt counts.
 	responses chan proto.Message
+}
+
+// copyFor returns the same request with its own response, for an attempt beside another.
+func (c *call) copyFor(response any) *call {
+	return &call{method: c.method, request: c.request, response: response, level: c.level}
 }
 
 type identified interface{ GetRequestId() string }

@@ -37,14 +37,13 @@ func WaitOnFailure() CallOption {
 }
 
 // Timeout limits a [Call] or a [Receive]. A child that has not ended by then is cancelled, and
-// gives a [*ChildFailed] with the outcome "timeout". A receive gives [ErrReceiveTimeout]. It
-// requires feature level 8.
+// gives a [*ChildFailed] with the outcome "timeout". A receive gives [ErrReceiveTimeout].
 func Timeout(d time.Duration) CallOption {
 	return callOption(func(s *callSettings) { s.timeout = &d })
 }
 
 // Concurrency lets a [Map] have at most this many unfinished children. The next one starts when one
-// ends. It requires feature level 8.
+// ends.
 func Concurrency(children int) CallOption {
 	return callOption(func(s *callSettings) { s.window = &children })
 }

@@ -236,7 +236,7 @@ func (w *workflow) addCall(call *calling, function string, s callSettings) (err 
 
 // passPath gives a child the base of its step keys, unless it can derive that or has no room.
 func (j *RawJob) passPath(child *pb.JobSpec, name string) {
-	if child == nil || j.ParentID == 0 && j.round == "" || !j.attempt.flow.allowsWaits {
+	if child == nil || j.ParentID == 0 && j.round == "" {
 		return
 	}
 	if child.Attributes == nil {
@@ -269,10 +269,10 @@ func (w *workflow) checkNamedMap(call *calling) error {
 	}
 	shifted := hasLength && length != strconv.Itoa(len(call.children)) ||
 		slices.ContainsFunc(gone, func(hash string) bool { return come[hash] })
-	if shifted && w.allowsWaits {
+	if shifted {
 		return w.refuse(fmt.Errorf("the list of the map %q has another length or order than in an "+
 			"earlier run; build the list in a Step, or identify its items with ItemKey", call.name))
-	} else if shifted || len(gone) > 0 {
+	} else if len(gone) > 0 {
 		w.warn(warnings.MapDataChanged, "The map is %q.", call.name)
 	}
 	return nil

@@ -111,6 +111,9 @@ func (c *Client) Invoke(
 	if r, ok := request.(interface{ GetWait() *durationpb.Duration }); ok {
 		call.wait = min(max(r.GetWait().AsDuration(), 0), 24*time.Hour)
 	}
+	if r, ok := request.(*pb.ResumeQueueRequest); ok && r.OnlyHolds {
+		call.level = 10 // A node of 0.5.0 would end the pause too.
+	}
 	return c.cluster.invoke(ctx, call)
 }
 
@@ -118,7 +121,11 @@ func (c *Client) Invoke(
 func (c *Client) NewStream(
 	ctx context.Context, kind *grpc.StreamDesc, method string, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	stream, err := c.cluster.pick("").conn.NewStream(c.withPolicy(ctx), kind, method, options...)
+	n := c.cluster.pick("")
+	if failure := checkServer(ctx, n, oldestLevel); failure != nil {
+		return nil, failure
+	}
+	stream, err := n.conn.NewStream(c.withPolicy(ctx), kind, method, options...)
 	if err != nil {
 		return nil, err
 	}

@@ -112,8 +112,7 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 
 func (c *cluster) tryStream(ctx context.Context, call *call) bool {
 	n := c.pick(routeKey(call.request, 0))
-	_, level := newFieldIn(call.request, n.level.Load())
-	return level == 0 && ctx.Err() == nil && c.open.Err() == nil &&
+	return ctx.Err() == nil && c.open.Err() == nil &&
 		n.stream.try(ctx, call, streamPatience(ctx, c.timeout))
 }
 
@@ -135,7 +134,7 @@ func (c *cluster) retry(ctx context.Context, call *call, begin time.Time) *Error
 		// If a hinted node refuses the client, the configured endpoints decide.
 		doubtful := n.hinted &&
 			(failure.Code == codes.Unauthenticated || failure.Code == codes.Unimplemented)
-		if !failure.transient && !doubtful {
+		if !failure.transient && !doubtful && !c.mayHaveNewerNode(failure, tries) {
 			return failure
 		}
 		if ctx.Err() != nil {
@@ -206,7 +205,7 @@ func (c *cluster) sendOverlapping(
 	result := shared.response.(proto.Message)
 	response, failed := result.ProtoReflect().New().Interface(), make(chan *Error, 1)
 	go func() {
-		own := &call{method: shared.method, request: shared.request, response: response}
+		own := shared.copyFor(response)
 		if failure := c.send(ctx, n, own); failure != nil {
 			failed <- failure
 			return
@@ -228,7 +227,7 @@ func (c *cluster) sendOverlapping(
 }
 
 func (c *cluster) send(ctx context.Context, n *node, call *call) *Error {
-	if failure := checkVersion(ctx, n, call.request); failure != nil {
+	if failure := checkServer(ctx, n, call.level); failure != nil {
 		return failure
 	}
 	if call.prepare != nil {
@@ -236,10 +235,7 @@ func (c *cluster) send(ctx context.Context, n *node, call *call) *Error {
 	}
 	header, failure := n.send(ctx, call)
 	if failure != nil {
-		if failure.Reason == "" {
-			n.level.Store(0) // The node may come back with an older version.
-		}
-		return explainOldNode(n, call.request, failure)
+		return failure
 	}
 	if hint := readHint(header); hint.address != "" {
 		c.routes.learn(routeKey(call.request, hint.shards), hint)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -21,7 +20,7 @@ import (
 )
 
 // lossyProxy passes enqueues to a real node. It loses every other answer to a call, and every
-// answer on a stream. Like a server of version 0.1.0, it lacks WaitForJob.
+// answer on a stream.
 type lossyProxy struct {
 	pb.UnimplementedHoldfastServer
 	node            pb.HoldfastClient
@@ -54,19 +53,10 @@ func (p *lossyProxy) EnqueueStream(stream pb.Holdfast_EnqueueStreamServer) error
 	return err
 }
 
-func (*lossyProxy) WaitForJob(
-	context.Context, *pb.WaitForJobRequest,
-) (*pb.WaitForJobResponse, error) {
-	return nil, errNoMethod
-}
-
 func behindProxy(f fixture, onLoss func()) (*holdfast.Client, *lossyProxy) {
-	proxy, server := &lossyProxy{node: f.hf.API(), onLoss: onLoss}, grpc.NewServer()
-	pb.RegisterHoldfastServer(server, proxy)
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	go server.Serve(listener)
-	client := holdfast.MustConnect(listener.Addr().String(), holdfast.WithTimeout(patience))
-	f.Cleanup(func() { client.Close(); server.Stop() })
+	proxy := &lossyProxy{node: f.hf.API(), onLoss: onLoss}
+	client := holdfast.MustConnect(serveAsNode(f, proxy), holdfast.WithTimeout(patience))
+	f.Cleanup(func() { client.Close() })
 	return client, proxy
 }
 
@@ -121,22 +111,6 @@ func TestCancelledCallersLeaveOthersTheirOwnAnswers(t *testing.T) {
 	}
 }
 
-func TestOldServerGetsNoOptionThatItWouldIgnore(t *testing.T) {
-	f := start(t)
-	client, proxy := behindProxy(f, func() {})
-	refused := func(_ any, err error) {
-		t.Helper()
-		equal(t, err.(*holdfast.Error).Reason, "SERVER_TOO_OLD")
-	}
-	api := client.API()
-	refused(client.Enqueue(f.ctx, "q", 1, holdfast.Group("g")))
-	refused(client.Enqueue(f.ctx, "q", 1, holdfast.TypedAttribute("n", "t", nil)))
-	refused(api.Enqueue(f.ctx, &pb.EnqueueRequest{Queue: "q", MustExist: true}))
-	refused(api.UpdateQueue(f.ctx, &pb.UpdateQueueRequest{ExpectedRevision: 1}))
-	refused(api.PurgeQueue(f.ctx, &pb.PurgeQueueRequest{ForgetDedupKeys: true}))
-	equal(t, proxy.calls.Load(), 0)
-}
-
 func TestNodeThatNeverAnswersHoldsNothingUp(t *testing.T) {
 	f := start(t)
 	silent := must(net.Listen("tcp", "127.0.0.1:0"))
@@ -181,11 +155,7 @@ func TestEarlyRejectionDoesNotDenyAnEarlierAttempt(t *testing.T) {
 			Domain: "holdfast", Reason: row.reason, Metadata: map[string]string{"field": row.field},
 		}
 		node := &rejectingRetries{rejection: must(status.New(row.code, "no").WithDetails(info)).Err()}
-		server, listener := grpc.NewServer(), must(net.Listen("tcp", "127.0.0.1:0"))
-		pb.RegisterHoldfastServer(server, node)
-		go server.Serve(listener)
-		defer server.Stop()
-		client := holdfast.MustConnect(listener.Addr().String(), quiet)
+		client := holdfast.MustConnect(serveAsNode(t, node), quiet)
 		defer client.Close()
 		for _, unknown := range []bool{row.unknown, false} {
 			_, err := client.Enqueue(t.Context(), "q", 1)
@@ -205,10 +175,6 @@ func (leaderless) Enqueue(context.Context, *pb.EnqueueRequest) (*pb.EnqueueRespo
 
 func TestStoppedShardIsNamedBesideADeadEndpoint(t *testing.T) {
 	t.Parallel()
-	server, listener := grpc.NewServer(), must(net.Listen("tcp", "127.0.0.1:0"))
-	pb.RegisterHoldfastServer(server, leaderless{})
-	go server.Serve(listener)
-	defer server.Stop()
 	dead := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer dead.Close()
 	go func() {
@@ -217,7 +183,7 @@ func TestStoppedShardIsNamedBesideADeadEndpoint(t *testing.T) {
 		}
 	}()
 	const timeout = 2 * time.Second
-	endpoints := listener.Addr().String() + "," + dead.Addr().String()
+	endpoints := serveAsNode(t, leaderless{}) + "," + dead.Addr().String()
 	var callers sync.WaitGroup
 	for range 8 { // Each client tries its endpoints in a random order.
 		client := holdfast.MustConnect(endpoints, holdfast.WithTimeout(timeout), quiet)

@@ -97,7 +97,7 @@ func (c *collector) admit(jobs []*collectedJob) {
 
 // demand counts in whole calls, because a remainder would become a small call despite a backlog.
 // As many jobs may be settling as may run and wait.
-func (c *collector) demand(bool) (int, []string) {
+func (c *collector) demand() (int, []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size, concurrency := c.options.MaxJobs, c.slots.concurrency

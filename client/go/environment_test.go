@@ -54,9 +54,7 @@ func serveLocally(t testing.TB, server *grpc.Server) (endpoint string) {
 }
 
 func startMirror(t *testing.T, options ...grpc.ServerOption) (endpoint string) {
-	server := grpc.NewServer(options...)
-	pb.RegisterHoldfastServer(server, tokenMirror{})
-	return serveLocally(t, server)
+	return serveAsNode(t, tokenMirror{}, options...)
 }
 
 // tokenOf returns a function that reports which token the client sends.

@@ -52,10 +52,9 @@ type Error struct {
 	RetryAfter     time.Duration // The server's advice, or 0.
 	OutcomeUnknown bool          // True if any attempt of the call may have been executed.
 
-	transient     bool   // The same request may succeed later or at another node.
-	foreign       string // Describes a response that is not Holdfast's. Otherwise empty.
-	mayLackMethod bool   // An old node can also give this foreign response.
-	cause         error
+	transient bool   // The same request may succeed later or at another node.
+	foreign   string // Describes a response that is not Holdfast's. Otherwise empty.
+	cause     error
 }
 
 // Error returns the message and the reason.

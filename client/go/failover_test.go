@@ -54,8 +54,10 @@ func TestSilentEnqueueStaysOpenBesideItsCopy(t *testing.T) {
 func TestRejectionBesideAnOpenCopyHasAnUnknownOutcome(t *testing.T) {
 	var calls atomic.Int32
 	copied := make(chan struct{})
-	f, _ := start(t).guarded(2, func(ctx context.Context, _ string) error {
-		if calls.Add(1) == 1 {
+	f, _ := start(t).guarded(2, func(ctx context.Context, method string) error {
+		if method != "Enqueue" {
+			return nil
+		} else if calls.Add(1) == 1 {
 			<-copied
 			return fromNode(7, "NOT_PERMITTED")
 		}

@@ -42,8 +42,8 @@ var (
 type intake interface {
 	// receive does not block.
 	receive(jobs []*pb.Job)
-	// demand returns how many more jobs fit, and which queues the node should skip if it can.
-	demand(canSkip bool) (jobs int, skipped []string)
+	// demand returns how many more jobs fit, and which queues the node should skip.
+	demand() (jobs int, skipped []string)
 	// changed is signalled when the demand or the worker's health may have changed.
 	changed() wakeUp
 }
@@ -61,12 +61,9 @@ func (s singleJobs) receive(jobs []*pb.Job) {
 	}
 }
 
-func (s singleJobs) demand(canSkip bool) (int, []string) {
+func (s singleJobs) demand() (int, []string) {
 	load := s.slots.load()
-	var p parked // Without skips, only their slots bound the jobs at a limit.
-	if canSkip {
-		p = s.w.blocked.parked(s.queues, load.settlingMax())
-	}
+	p := s.w.blocked.parked(s.queues, load.settlingMax())
 	return load.demand(p), p.skipped
 }
 
@@ -119,9 +116,13 @@ func (f *feed) run() error {
 		}
 		// Only a refused subscription counts. An open stream also ends when its token expires, and
 		// the next one may have a fresh token.
-		failure := n.conn.outcome(err)
+		failure, isFromCheck := err.(*Error)
+		if !isFromCheck {
+			failure = n.conn.outcome(err)
+		}
 		failure.OutcomeUnknown = false
-		if failure.lasting() && l == nil && !n.hinted || failure.Is(ErrWarningRejected) {
+		decides := l == nil && !n.hinted && !f.cluster.mayHaveNewerNode(failure, failures+1)
+		if failure.lasting() && decides || failure.Is(ErrWarningRejected) {
 			return failure
 		}
 		if l != nil && failure.foreign != "" { // The address is right. A proxy may have a timeout.

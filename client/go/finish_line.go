@@ -25,7 +25,7 @@ func (w *workflow) crossLine(e awaitable) {
 	at, _ := e.endedAt()
 	f := line.current
 	switch {
-	case !w.allowsWaits || w.suspended || f == nil && line.finishes == finishesMax:
+	case w.suspended || f == nil && line.finishes == finishesMax:
 		return
 	case f == nil:
 		f = &finish{e, at, make(chan struct{}), make(chan struct{})}

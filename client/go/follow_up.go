@@ -17,7 +17,6 @@ import (
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
 // returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 10,000
 // follow-ups, and after the job's end. So call it before any work that must not be repeated.
-// More than 100 require feature level 7.
 //
 // If the follow-up breaks a rule of the server, or [JSON] rejects its data as lossy, the job
 // fails even if the handler then returns nil or [Skip]. After any other error, such as one of the

@@ -89,7 +89,7 @@ func (f *Future[R]) Result() (none R, _ error) {
 
 // Cancel stops a timer, a receive, or the children of a call with their descendants. It does not
 // block, and the future can then no longer fail the job. The Result of a call still waits for the
-// child's end, which may be a success. It requires feature level 8.
+// child's end, which may be a success.
 func (f *Future[R]) Cancel() {
 	if f.err != nil {
 		return
@@ -97,9 +97,7 @@ func (f *Future[R]) Cancel() {
 	s := f.awaitable.state()
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	const function = "Cancel"
-	if s.w.require(function) == nil &&
-		s.w.admit(context.Background(), function, s.name+":cancel") == nil && !s.delivered {
+	if s.w.admit(context.Background(), "Cancel", s.name+":cancel") == nil && !s.delivered {
 		s.cancelled = true
 	}
 }
@@ -138,7 +136,7 @@ func (w *workflow) await(e awaitable) ([]*pb.Step, error) {
 
 // First returns the future that ends first, even if it has failed. Until one ends, it returns
 // [ErrSuspended]. The winner is stored, so use First in place of a select. The name is as for a
-// [Step], or "" for an automatic one. It requires feature level 8.
+// [Step], or "" for an automatic one.
 //
 // The losers go on, and the handler can wait for them again. They never fail the job, and are
 // cancelled when the handler returns. A [Receive] that loses takes no message.
@@ -149,9 +147,6 @@ func First(ctx context.Context, job AnyJob, name string, futures ...AnyFuture) (
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.require("First"); err != nil {
-		return nil, err
-	}
 	if name, err = w.begin(ctx, "First", cmp.Or(name, "first"), name != ""); err != nil {
 		return nil, err
 	}

@@ -19,8 +19,6 @@ import (
 const (
 	// Unlimited exempts the group from its queue's limit.
 	Unlimited = math.MinInt32 + 1
-	// NoLimit is like Unlimited, but meets the guard zero_is_unlimited, because it is a plain 0.
-	NoLimit = 0
 	// Inherit removes the group's override, so that its queue's limit applies again.
 	Inherit = math.MinInt32
 )
@@ -52,7 +50,7 @@ func GroupMaxReserved(jobs int) GroupOption {
 }
 
 // GroupMaxJobs sets how many jobs the group may have, in place of the queue's group_max_jobs. It
-// also takes [Unlimited] or [Inherit], and requires feature level 8.
+// also takes [Unlimited] or [Inherit].
 func GroupMaxJobs(jobs int) GroupOption {
 	return func(g *groupChange) error {
 		g.zeroJobs = zeroLimit("GroupMaxJobs", jobs)
@@ -95,8 +93,7 @@ func zeroLimit(option string, jobs int) *warning {
 	if jobs != 0 {
 		return nil
 	}
-	return newWarning(warnings.ZeroIsUnlimited,
-		"%s got 0 or NoLimit, rather than holdfast.Unlimited.", option)
+	return newWarning(warnings.ZeroIsUnlimited, "%s got 0, rather than holdfast.Unlimited.", option)
 }
 
 const readZerosMax = 10_000
@@ -152,8 +149,8 @@ func groupPaused(paused bool) GroupOption {
 // UpdateGroup changes the given overrides of a group, leaves its others as they are, and returns
 // the group. The group and its queue need not exist yet. A repeat changes nothing.
 //
-// It requires feature level 7 and the permission manage. Beyond 100,000 groups with overrides in a
-// queue, the error has the reason TOO_MANY_OVERRIDES.
+// It requires the permission manage. Beyond 100,000 groups with overrides in a queue, the error
+// has the reason TOO_MANY_OVERRIDES.
 func (c *Client) UpdateGroup(
 	ctx context.Context, queue, group string, options ...GroupOption,
 ) (*pb.JobGroup, error) {

@@ -10,7 +10,8 @@ import (
 // Handle sets the handler of a queue. It panics if the queue has one, or if the worker has started.
 //
 // If the handler returns nil, the job is done. An error or a panic fails it, and so does a body
-// that cannot be decoded as a T. A [Verdict] chooses another outcome.
+// that cannot be decoded as a T. A [Verdict] chooses another outcome. After an error with the
+// reason SERVER_TOO_OLD or FEATURE_LEVEL_TOO_LOW, the job goes back without a failure.
 //
 // When the handler should stop, its context ends with the cause [ErrJobTimeout], [ErrJobCancelled],
 // [ErrLeaseLost] or [ErrStopping], or with one from middleware. From then on, returning nil no

@@ -120,6 +120,5 @@ func sendReport(
 		return true
 	}
 	c.log().Debug("holdfast: could not report the leases of a stream", "error", failure)
-	// The stream's key shows that the cluster has the level, so this node will learn it.
-	return !failure.transient && failure.Reason != "FEATURE_LEVEL_TOO_LOW"
+	return !failure.transient
 }

@@ -24,7 +24,6 @@ type link struct {
 	ctx       context.Context // Ends with the stream. Its cause is the stream's error.
 	cancel    context.CancelCauseFunc
 	hasHints  bool
-	canSkip   bool
 	skipped   []string     // As last sent.
 	abandoned int          // As last reported.
 	credits   atomic.Int64 // Jobs that the node may still send.
@@ -51,7 +50,9 @@ func openLink(f *feed, n *node) (*link, error) {
 
 	var first *pb.WorkResponse
 	var err error
-	if l.stream, err = pb.NewHoldfastClient(n.conn).Work(l.ctx); err == nil {
+	if failure := checkServer(opening, n, oldestLevel); failure != nil {
+		err = failure
+	} else if l.stream, err = pb.NewHoldfastClient(n.conn).Work(l.ctx); err == nil {
 		if err = l.stream.Send(&pb.WorkRequest{Subscribe: subscribe}); err == nil || err == io.EOF {
 			first, err = l.stream.Recv()
 		}
@@ -66,7 +67,7 @@ func openLink(f *feed, n *node) (*link, error) {
 	slowness.responded(time.Since(begin), time.Now())
 	header, _ := l.stream.Header()
 	h := readHint(header)
-	l.hasHints, l.canSkip = h.shards > 0, first.Window.GetSkipsQueues()
+	l.hasHints = h.shards > 0
 	w.client.cluster.routes.learn(follows, h)
 	go func() {
 		// After an orderly end, the node has given back what it did not send.
@@ -117,7 +118,7 @@ func (l *link) read(response *pb.WorkResponse) error {
 func (l *link) topUp() {
 	// In this order, a job that arrives meanwhile counts twice rather than not at all.
 	credits := l.credits.Load()
-	demand, skipped := l.intake.demand(l.canSkip)
+	demand, skipped := l.intake.demand()
 	more, abandoned := max(int64(demand)-credits, 0), int(l.w.pools.abandoned.Load())
 	sameSkips := slices.Equal(skipped, l.skipped)
 	if more == 0 && abandoned == l.abandoned && sameSkips || l.w.taking.Err() != nil {

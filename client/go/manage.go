@@ -65,7 +65,7 @@ func (c *Client) CancelJobByKey(ctx context.Context, queue, dedupKey string) err
 }
 
 // GetJobByKey returns the job that has a [DedupKey], or its record if it has finished. Without a
-// scope, a key names its newest unfinished job even after the dedup window, from feature level 8.
+// scope, a key names its newest unfinished job even after the dedup window.
 // It returns [ErrNotFound] once the queue has forgotten the key.
 func (c *Client) GetJobByKey(ctx context.Context, queue, dedupKey string) (*pb.Job, error) {
 	response, err := c.API().Peek(ctx, &pb.PeekRequest{

@@ -24,8 +24,8 @@ type Message struct {
 	ID   string // The job receives only the first message with this id. Empty: none.
 
 	// OrEnqueue is added, and gets the message, if no job has the DedupKey. It keeps that key until
-	// it is done. From feature level 9 on, it is also added if the job with the key is done without
-	// having received the message.
+	// it is done. It is also added if the job with the key is done without having received
+	// the message.
 	OrEnqueue *Item
 }
 
@@ -37,7 +37,7 @@ type Sent struct {
 
 // Send stores a message with its job, where it stays until the handler asks for it. It returns
 // [ErrNotFound] if the job has ended, and the reason TOO_MANY_MESSAGES at 1,000 unread ones. It
-// needs the permission to enqueue, and feature level 8.
+// needs the permission to enqueue.
 //
 // In a workflow, send inside a [Step] or set an ID, because each replay would send it again.
 func (c *Client) Send(ctx context.Context, m Message) (_ Sent, err error) {
@@ -70,7 +70,7 @@ func (c *Client) dataOf(ctx context.Context, queue string, value any) (*pb.WorkR
 
 // Receive asks for the job's next message with this name: see [Client.Send]. Receives get the
 // messages of a name in order, so only one goroutine should ask for each name. Its only option is
-// [Timeout]. It requires feature level 8.
+// [Timeout].
 func Receive[R any](
 	ctx context.Context, job AnyJob, name string, options ...CallOption,
 ) *Future[R] {
@@ -193,20 +193,16 @@ func (w *workflow) unread() *uint32 {
 	return &count
 }
 
-// serverKeepsUnread reports whether the server carries over and reports the unread messages.
-func (w *workflow) serverKeepsUnread() bool { return w.job.lease.job.AllowsUnreadRows }
-
 // checksMessagesAtEnd includes any workflow with a key, because a message with OrEnqueue may come
 // although the handler has asked for none. The caller holds mu.
 func (w *workflow) checksMessagesAtEnd() bool {
-	return w.unread() != nil ||
-		w.serverKeepsUnread() && w.job.lease.job.DedupKey != "" && w.rows.count > 0
+	return w.unread() != nil || w.job.lease.job.DedupKey != "" && w.rows.count > 0
 }
 
-// unreadRows returns nil unless the server takes them. The caller holds mu.
+// unreadRows returns the indexes of the unread messages. The caller holds mu.
 func (w *workflow) unreadRows() (rows []uint32) {
 	for _, message := range w.rows.messages {
-		if !message.taken && w.serverKeepsUnread() {
+		if !message.taken {
 			rows = append(rows, uint32(message.at.index))
 		}
 	}

@@ -35,8 +35,8 @@ type node struct {
 	hinted   bool // Another node named this address. It is not a configured endpoint.
 	conn     *channel
 	stream   enqueueStream
-	level    atomic.Int32 // The feature level that checkVersion has found the node to know.
-	closing  atomic.Bool  // The client will soon close this hinted node.
+	level    atomic.Uint32 // The feature level that the node last reported. 0: unchecked.
+	closing  atomic.Bool   // The client will soon close this hinted node.
 
 	preferred atomic.Pointer[string] // The IP:PORT that an addressWatch has found, or nil.
 
@@ -105,7 +105,7 @@ func (n *node) enterPollConn() *pollConn {
 }
 
 // send makes one attempt of a call, and returns the headers of the response.
-func (n *node) send(ctx context.Context, call *call) (metadata.MD, *Error) {
+func (n *node) send(ctx context.Context, call *call) (header metadata.MD, _ *Error) {
 	conn := n.conn
 	if call.wait > 0 {
 		p := n.enterPollConn()
@@ -115,14 +115,6 @@ func (n *node) send(ctx context.Context, call *call) (metadata.MD, *Error) {
 		defer p.polls.Add(-1)
 		conn = p.conn
 	}
-	header, failure := sendOn(ctx, conn, call)
-	if failure != nil && failure.mayLackMethod && !inEveryRelease(call.method) {
-		return confirmMissingMethod(ctx, conn, call, failure)
-	}
-	return header, failure
-}
-
-func sendOn(ctx context.Context, conn *channel, call *call) (header metadata.MD, _ *Error) {
 	var reached peer.Peer
 	options := append(slices.Clip(call.options), grpc.Header(&header), grpc.Peer(&reached))
 	failure := conn.outcome(conn.Invoke(ctx, call.method, call.request, call.response, options...))

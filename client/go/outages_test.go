@@ -28,10 +28,7 @@ import (
 	"holdfast.example/holdfast/holdfasttest"
 )
 
-var (
-	errNoRoute  = status.Error(codes.Unimplemented, "") // As from Envoy.
-	errNoMethod = status.Error(codes.Unimplemented, "This node has no such method.")
-)
+var errNoRoute = status.Error(codes.Unimplemented, "") // As from Envoy.
 
 func fromNode(code codes.Code, reason string) error {
 	return errorOf(withDetails(0, &holdfast.Error{Code: code, Reason: reason}))
@@ -141,29 +138,6 @@ func TestWorkerOutlastsForeignStatusesOfEachMethod(t *testing.T) {
 	equal(t, log.count("not as Holdfast"), 1)
 }
 
-func TestJobDoesNotPayForALeaderThatLagsInAnUpgrade(t *testing.T) {
-	f := start(t)
-	var steps, completes atomic.Int32
-	behind, _ := f.guarded(1, func(_ context.Context, method string) error {
-		if method == "AddSteps" && steps.Add(1) == 1 || method == "Complete" && completes.Add(1) == 1 {
-			return fromNode(codes.FailedPrecondition, "FEATURE_LEVEL_TOO_LOW")
-		}
-		return nil
-	})
-	f.add(0)
-	options := holdfast.WorkerOptions{MaxAttempts: 1}
-	worker := behind.work(options, func(ctx context.Context, job *intJob) error {
-		_, err := holdfast.Step(ctx, job, "s", func(context.Context) (int, error) { return 1, nil })
-		if err != nil {
-			return err
-		}
-		return job.FollowUp(ctx, "next", 1)
-	})
-	f.await(func() bool { return len(worker.Status().Outcomes) > 0 })
-	equal(t, worker.Status().Outcomes, outcomes{holdfast.Done: 1})
-	equal(t, []int32{steps.Load(), completes.Load()}, []int32{2, 2})
-}
-
 func TestConnectionWithOnlyForeignStatusesIsReplaced(t *testing.T) {
 	var first atomic.Value
 	f, _ := start(t).guarded(1, func(ctx context.Context, _ string) error {
@@ -177,46 +151,33 @@ func TestConnectionWithOnlyForeignStatusesIsReplaced(t *testing.T) {
 	equal(t, f.queue().Counts.Ready, 1)
 }
 
-func TestMissingMethodNeedsANodeAndARepeat(t *testing.T) {
+func TestMissingRouteIsRetriedForTheCheckAndTheCall(t *testing.T) {
 	f := start(t)
 	id := f.add(1)
-	for rejected, want := range map[int32]codes.Code{1: codes.OK, 2: codes.Unimplemented} {
-		var tries atomic.Int32
-		behind, _ := f.guarded(1, func(_ context.Context, method string) error {
-			if method == "ListSteps" && tries.Add(1) <= rejected {
-				return errNoRoute
-			}
-			return nil
-		})
-		equal(t, status.Code(errorOf(behind.hf.ListSteps(f.ctx, id))), want)
-	}
-	var tries atomic.Int32
-	behind, _ := f.guarded(1, func(context.Context, string) error {
-		if tries.Add(1) <= 6 {
+	var checks, calls atomic.Int32
+	behind, _ := f.guarded(1, func(_ context.Context, method string) error {
+		if method == "GetNodeInfo" && checks.Add(1) <= 3 || method == "ListSteps" && calls.Add(1) <= 3 {
 			return errNoRoute
 		}
 		return nil
 	})
 	is(t, errorOf(behind.hf.ListSteps(f.ctx, id)), nil)
+	equal(t, []int32{checks.Load(), calls.Load()}, []int32{4, 4})
 }
 
-func TestMissingMethodIsNotConfirmedByAHarmfulRepeat(t *testing.T) {
-	f := start(t)
-	for _, nodeInfo := range []error{nil, fromNode(codes.Unauthenticated, "NOT_AUTHENTICATED")} {
-		var tries atomic.Int32
-		behind, _ := f.guarded(1, func(_ context.Context, method string) error {
-			if method == "GetNodeInfo" {
-				return nodeInfo
-			}
-			tries.Add(1)
-			return errNoRoute
-		})
-		request := &pushv1.RotatePushSecretRequest{}
-		_, err := pushv1.NewPushClient(behind.hf).RotatePushSecret(f.ctx, request)
-		is(t, err, holdfast.ErrOutcomeUnknown)
-		equal(t, status.Code(err), codes.Unimplemented)
-		equal(t, tries.Load(), 1)
-	}
+func TestHarmfulCallIsRepeatedOnlyAfterAFailedCheck(t *testing.T) {
+	var checks, calls atomic.Int32
+	f, _ := start(t).guarded(1, func(_ context.Context, method string) error {
+		if method != "GetNodeInfo" {
+			calls.Add(1)
+		} else if checks.Add(1) > 1 {
+			return nil
+		}
+		return errNoRoute
+	})
+	_, err := f.hf.Push().RotatePushSecret(f.ctx, &pushv1.RotatePushSecretRequest{})
+	is(t, err, holdfast.ErrOutcomeUnknown)
+	equal(t, calls.Load(), 1)
 }
 
 func TestRejectedWorkerLogsItsEnd(t *testing.T) {
@@ -234,7 +195,7 @@ func TestStreamStaysWhileNoNodeRespondsInTime(t *testing.T) {
 	f, _ := start(t).guarded(2, func(ctx context.Context, method string) error {
 		if method == "Work" {
 			streams.Add(1)
-		} else if method == "GetNodeInfo" {
+		} else if method == "GetNodeInfo" && streams.Load() > 0 {
 			probes.Add(1)
 			<-ctx.Done()
 		}

@@ -36,7 +36,7 @@ func (c *cluster) sendWithCopy(ctx context.Context, n *node, first *call) *Error
 	var second *call
 	copied, kind := make(chan *Error, 1), first.response.(proto.Message).ProtoReflect().Type()
 	timer := time.AfterFunc(c.slowness.limit(overlapAfter), func() {
-		second = &call{method: first.method, request: first.request, response: kind.New().Interface()}
+		second = first.copyFor(kind.New().Interface())
 		failure := &Error{Message: "the request is too large for a copy"}
 		if proto.Size(first.request) <= overlapBytesMax {
 			failure = c.sendElsewhere(ctx, n, second)

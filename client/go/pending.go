@@ -34,7 +34,7 @@ type PendingJob struct {
 }
 
 // EnqueuePending adds a job that no worker gets until you release it. Call it inside a transaction
-// on any database, and roll back if it fails. It needs feature level 8.
+// on any database, and roll back if it fails.
 func (c *Client) EnqueuePending(
 	ctx context.Context, queue string, data any, options ...JobOption,
 ) (*PendingJob, error) {

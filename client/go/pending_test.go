@@ -94,9 +94,3 @@ func TestInterruptedEnqueueCancelsItsJobThroughFailures(t *testing.T) {
 	f.await(func() bool { return settles.Load() > 1 && f.queue().Counts.Pending == 0 })
 	equal(t, f.queue().Counts.Ready, 0)
 }
-
-func TestOldNodeRejectsPendingJobs(t *testing.T) {
-	f, _ := start(t).guarded(1, func(context.Context, string) error { return errNoMethod })
-	_, err := f.hf.EnqueuePending(f.ctx, "q", 1)
-	equal(t, err.(*holdfast.Error).Reason, "SERVER_TOO_OLD")
-}

@@ -56,7 +56,7 @@ func (c *rowCache) read(
 	for _, row := range more {
 		known.rows, known.bytes = append(known.rows, row), known.bytes+proto.Size(row)+rowOverheadBytes
 	}
-	if job.AllowsWaits && known.bytes <= rowCacheBytesMax {
+	if known.bytes <= rowCacheBytesMax {
 		c.put(job.Id, known)
 	}
 	return slices.Clip(known.rows), nil

@@ -58,8 +58,6 @@ func (w *workflow) goOn(name string) {
 		f.next, f.before = name, len(w.names)-1
 		switch {
 		case f.step == nil:
-		case !w.allowsWaits:
-			w.warn(warnings.WorkflowNeedsUpgrade, "A replay repeats the failed step %q.", f.name)
 		case f.stored:
 			w.checkPath(f)
 		default:
@@ -95,7 +93,7 @@ func handledErrors(f *seenFailure) bool { return f.next != "" }
 // pendErrors lets the next request store some errors of steps. The caller holds mu.
 func (w *workflow) pendErrors(which func(*seenFailure) bool) {
 	for _, f := range w.failures {
-		if w.allowsWaits && f.step != nil && !f.stored && which(f) {
+		if f.step != nil && !f.stored && which(f) {
 			f.stored = true
 			w.warnOfMissingFields(f.step)
 			w.rows.pend(f.step.row())
@@ -205,7 +203,7 @@ func (w *workflow) awaitSentCalls() (suspended bool) {
 	var others []*calling
 	for call := range w.calls {
 		if open, _ := call.unfinished(); open > 0 && !call.lost && !call.cancelled {
-			suspended = w.allowsWaits
+			suspended = true
 		} else {
 			others = append(others, call)
 		}
@@ -226,10 +224,7 @@ func (w *workflow) undoneStep(end failedRun) string {
 	for _, f := range end.causes {
 		if !end.retries && f.receive == nil && w.hasActedOn(f) &&
 			w.hasSuccess(w.names[:min(f.before, len(w.names))]) {
-			if w.allowsWaits {
-				return f.name
-			}
-			w.warn(warnings.WorkflowNeedsUpgrade, "The step %q can run again after an undo.", f.name)
+			return f.name
 		}
 	}
 	return ""
@@ -247,10 +242,11 @@ func (w *workflow) keepOrReset(f *seenFailure, end failedRun) {
 		}
 	case f.call != nil && isCause && end.buries:
 		w.resets = append(w.resets, f.call.resets()...)
-	case !w.allowsWaits, f.call != nil && !(isCause && end.retries):
 	case f.call != nil:
-		for _, row := range f.call.resets() {
-			w.rows.pend(row)
+		if isCause && end.retries {
+			for _, row := range f.call.resets() {
+				w.rows.pend(row)
+			}
 		}
 	case !isCause && (w.hasActedOn(f) || f.stored && (f.step.record.Next != "" || w.hasLaterSteps())):
 		w.pendErrors(func(other *seenFailure) bool { return other == f })

@@ -120,7 +120,8 @@ func (a leaseAnswer) ofDelete() Verdict {
 }
 
 // sendWithRoom repeats a request that adds jobs or steps until it finds room. It returns Done,
-// Lost, a Retry if the request is refused, a Snooze if ctx ends, or a Bury that is settled.
+// Lost, a Retry if the request is refused, a Bury that is settled, or a Snooze if ctx ends or the
+// server needs an upgrade.
 func sendWithRoom(
 	ctx context.Context, what string, atLimit func(*Error), send func() error,
 ) Verdict {
@@ -140,6 +141,8 @@ func sendWithRoom(
 			if !sleep(ctx, max(pause(rounds), failure.RetryAfter)) {
 				return Snooze(0)
 			}
+		case needsUpgrade(failure):
+			return awaitUpgrade(failure)
 		case failure.transient:
 			return Verdict{outcome: Lost, cause: failure}
 		default:
@@ -223,11 +226,6 @@ func (s *settler) send(
 		call.responses = make(chan proto.Message, 1)
 	}
 	err := s.cluster.invoke(ctx, call)
-	// The job shows that the cluster has the level, so its leader is about to learn it.
-	if failure, failed := errors.AsType[*Error](err); failed && needsRoom(request) &&
-		failure.Reason == "FEATURE_LEVEL_TOO_LOW" && jobs[0].AllowsWaits {
-		failure.transient = true
-	}
 	if got := len(response.GetResults()); err == nil && got != len(jobs) {
 		err = wrongCount(got, len(jobs))
 	}

@@ -42,8 +42,7 @@ func Step[R any](
 
 // StepWithAttempts is like [Step], but runs fn up to this often before it returns the error. Each
 // earlier error fails the job, which runs again after its queue's backoff. A [Verdict] other than
-// [Retry] is returned at once, as is an error in the job's last attempt. More than one attempt
-// requires feature level 8.
+// [Retry] is returned at once, as is an error in the job's last attempt.
 func StepWithAttempts[R any](
 	ctx context.Context, job AnyJob, name string, attempts int, fn func(context.Context) (R, error),
 ) (value R, _ error) {
@@ -112,8 +111,6 @@ func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error
 	defer w.mu.Unlock()
 	if run.attempts < 1 {
 		return nil, w.refuse(invalid("attempts", "is %d, but must be at least 1", run.attempts))
-	} else if run.attempts > 1 && w.require("StepWithAttempts") != nil {
-		return nil, w.stopped()
 	}
 	if _, err := w.begin(ctx, "Step", run.name, true); err != nil {
 		return nil, err
@@ -148,10 +145,8 @@ func (w *workflow) beginStep(ctx context.Context, run *stepRun) (*pb.Step, error
 // beforeStep returns all that the handler has done before a step's effect. The caller holds mu.
 func (w *workflow) beforeStep() *pb.AddStepsRequest {
 	var out outgoing
-	if w.allowsWaits {
-		w.pendErrors(handledErrors)
-		w.startEvents(&out)
-	}
+	w.pendErrors(handledErrors)
+	w.startEvents(&out)
 	return &pb.AddStepsRequest{
 		Steps: append(w.rows.takePending(), out.timers...), Children: out.children, Cancel: out.cancels,
 	}
@@ -160,6 +155,12 @@ func (w *workflow) beforeStep() *pb.AddStepsRequest {
 // failStep keeps the error of a step's function, or ends the run for the step's next attempt.
 func (w *workflow) failStep(run *stepRun, err error) {
 	verdict := verdictOf(err)
+	if verdict.implied && needsUpgrade(err) { // The handler must not undo its work for this error.
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.abort(verdict)
+		return
+	}
 	if verdict.outcome != Failed && verdict.outcome != Buried ||
 		w.job.supervised.Err() != nil || matches(err, context.Canceled) {
 		return
@@ -202,7 +203,9 @@ func (w *workflow) stop(verdict Verdict) error {
 	defer w.mu.Unlock()
 	switch verdict.outcome {
 	case Snoozed:
-		w.broken = true
+		if w.broken = true; needsUpgrade(verdict) {
+			w.abort(verdict)
+		}
 		return w.refuse(verdict)
 	case Buried:
 		w.abort(verdict)

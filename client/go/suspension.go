@@ -10,7 +10,6 @@ import (
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/limits"
-	"holdfast.example/holdfast/internal/warnings"
 )
 
 // This file turns the state of a run into requests. All its methods need the workflow's lock.
@@ -78,9 +77,10 @@ func (w *workflow) checkRoom() {
 
 // startEvents adds to out, which may have resent children.
 func (w *workflow) startEvents(out *outgoing) {
-	if out.room = limits.ChildrenMax - len(out.children); w.allowsWaits && len(w.events) > 0 {
-		out.room = limits.ChildrenMax - w.rows.openCalls()
+	if len(w.events) == 0 {
+		return
 	}
+	out.room = limits.ChildrenMax - w.rows.openCalls()
 	for _, e := range w.events {
 		e.start(out)
 	}
@@ -100,20 +100,15 @@ func (w *workflow) cancelChild(name string, out *outgoing) {
 
 // loneSleep returns the sleep that is all that the job waits for, or nil.
 func (w *workflow) loneSleep() *timer {
-	if len(w.waits) == 0 || len(w.branches.late) > 0 {
+	if len(w.waits) != 1 || len(w.branches.late) > 0 {
 		return nil
 	}
 	t, _ := w.waits[0].(*timer)
 	if t == nil || !t.isSleep || w.rows.steps[t.name].hasBegun() {
 		return nil
 	}
-	if slices.ContainsFunc(w.events, func(e awaitable) bool {
-		_, isCall := e.(*calling)
-		return e != t && (isCall || w.allowsWaits) && !isVoid(e) && !hasEnded(e)
-	}) || w.allowsWaits && (len(w.waits) > 1 || w.rows.openCalls() > 0) {
-		if !w.allowsWaits {
-			w.warn(warnings.WorkflowNeedsUpgrade, "The sleep %q begins after the calls.", t.name)
-		}
+	isOpen := func(e awaitable) bool { return e != t && !isVoid(e) && !hasEnded(e) }
+	if slices.ContainsFunc(w.events, isOpen) || w.rows.openCalls() > 0 {
 		return nil
 	}
 	return t
@@ -123,9 +118,7 @@ func (w *workflow) loneSleep() *timer {
 func (w *workflow) suspension() *pb.CompleteRequest {
 	request := &pb.CompleteRequest{
 		Mode: pb.CompleteMode_COMPLETE_MODE_SUSPEND, SeenSteps: uint32(w.rows.count),
-	}
-	if w.allowsWaits {
-		request.Progress, request.UnreadMessages = w.job.tail.progress.Load(), w.unread()
+		Progress: w.job.tail.progress.Load(), UnreadMessages: w.unread(),
 	}
 	w.pendErrors(allErrors)
 	if w.restart != nil && w.rows.openCalls() == 0 {
@@ -134,20 +127,19 @@ func (w *workflow) suspension() *pb.CompleteRequest {
 	}
 	w.warnOfRepeats()
 	var out outgoing
-	if w.resends || !w.allowsWaits {
+	if w.resends {
 		for call := range w.calls {
 			call.resend(&out)
 		}
 	}
 	sleep := w.loneSleep()
 	w.startEvents(&out)
-	switch {
-	case sleep != nil:
+	if sleep != nil {
 		w.noteMessages(nil)
 		request.Delay = sleep.delay
 		request.Steps = append(w.rows.takePending(),
 			&pb.Step{Kind: pb.StepKind_STEP_KIND_SLEEP, Name: sleep.name, Delay: sleep.delay})
-	case w.allowsWaits:
+	} else {
 		request.Wait = w.wait(&out)
 		request.Steps = append(w.rows.takePending(), out.timers...)
 	}
@@ -191,7 +183,7 @@ func (w *workflow) wait(out *outgoing) *pb.Wait {
 		wake.micros = longAgoMicros
 	}
 	w.noteMessages(wake.messages)
-	// Without a number, older workers can still run the job.
+	// Without a number, a worker that lacks knows_waits can still run the job.
 	if wait.WakeAtMicros = wake.micros; len(wake.messages) > 0 || wake.rows < w.rows.openCalls() {
 		wait.WakeAfter = uint32(wake.rows)
 	}

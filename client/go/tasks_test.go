@@ -3,12 +3,8 @@ package holdfast_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"holdfast.example/holdfast"
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -76,15 +72,6 @@ func TestMistakeInAFilterStartsNoTask(t *testing.T) {
 	}
 	is(t, errorOf(f.hf.DeleteMatchingJobs(f.ctx, "q", "")), holdfast.ErrInvalid, "state")
 	is(t, errorOf(f.hf.MoveJobs(f.ctx, "q", "")), holdfast.ErrInvalid, "target")
-
-	old := f.through(func(method string) error {
-		if strings.HasSuffix(method, "/GetNodeInfo") {
-			return errNoMethod
-		}
-		return nil
-	})
-	_, err := old.RetryJobs(f.ctx, "q", holdfast.InBatch("b"))
-	equal(t, status.Code(err), codes.Unimplemented)
 	equal(t, must(f.hf.ListTasks(f.ctx)), nil)
 }
 

@@ -25,8 +25,7 @@ func SleepNamed(ctx context.Context, job AnyJob, name string, d time.Duration) e
 }
 
 // Timer is like [Sleep], but does not wait. The cluster's clock measures it from the next step or
-// suspension. An unfinished timer ends with the handler. Its only option is [StepName]. It requires
-// feature level 8.
+// suspension. An unfinished timer ends with the handler. Its only option is [StepName].
 func Timer(
 	ctx context.Context, job AnyJob, d time.Duration, options ...CallOption,
 ) *Future[struct{}] {

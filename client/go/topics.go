@@ -16,7 +16,7 @@ type Subscriber struct {
 	Headers map[string]string // Only with URL.
 
 	// Match has conditions for up to 8 attributes, by name. The subscriber gets only the jobs that
-	// meet all of them. Requires feature level 7.
+	// meet all of them.
 	Match map[string]Match
 }
 

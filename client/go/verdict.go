@@ -100,9 +100,13 @@ func verdictOf(err error) Verdict {
 		return Verdict{outcome: Done, implied: true}
 	}
 	verdict, hasError := verdictIn(err)
-	if hasError {
-		return Verdict{outcome: Failed, cause: err, implied: true}
+	if !hasError {
+		return verdict
 	}
+	if verdict = Retry(err); needsUpgrade(err) {
+		verdict = awaitUpgrade(err)
+	}
+	verdict.implied = true
 	return verdict
 }
 

@@ -172,7 +172,6 @@ func TestGroupLimitThatWasReadCanBeSentBack(t *testing.T) {
 		holdfast.GroupMaxRate(holdfast.Rate{Jobs: int(saved.MaxRate.Jobs)})))
 }
 
-// Version 0.3.0 rejected these values, which programs for 0.2.0 enqueue.
 func TestFieldWithoutAJSONFormIsSentWithAWarning(t *testing.T) {
 	rejecting, _ := start(t).logged(strict)
 	for field, data := range map[string]any{

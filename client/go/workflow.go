@@ -10,8 +10,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"google.golang.org/grpc/codes"
-
 	pb "holdfast.example/holdfast/api/holdfastv1"
 	"holdfast.example/holdfast/internal/limits"
 	"holdfast.example/holdfast/internal/warnings"
@@ -41,9 +39,8 @@ func (j *RawJob) raw() *RawJob { return j }
 // workflow holds the steps and events of one attempt. It is safe for concurrent use, and runs no
 // code of the user but the logger while it holds mu.
 type workflow struct {
-	job         *RawJob
-	allowsWaits bool // The cluster has feature level 8.
-	resends     bool // The open children may be lost.
+	job     *RawJob
+	resends bool // The open children may be lost.
 
 	storing sync.WaitGroup // The steps that are running or being stored.
 	sending sync.Mutex     // Held while rows are stored. It comes before mu.
@@ -131,27 +128,18 @@ func (w *workflow) refuse(err error) error {
 	return w.stopped()
 }
 
-// require stops the run below feature level 8. The caller holds mu.
-func (w *workflow) require(feature string) error {
-	if w.allowsWaits {
-		return nil
-	}
-	return w.refuse(&Error{Code: codes.Unimplemented, Reason: "SERVER_TOO_OLD", Message: feature +
-		" requires feature level 8; upgrade all nodes, and run `holdfast cluster upgrade`"})
-}
-
 // admit returns nil if the handler may do what has this name. The caller holds mu.
 func (w *workflow) admit(ctx context.Context, function, name string) error {
 	w.arrive(name)
 	return cmp.Or(w.stopped(), w.refuseInsideStep(ctx, function))
 }
 
-// admitNew is for a function of level 8. It takes the error in its arguments. The caller holds mu.
-func (w *workflow) admitNew(ctx context.Context, function, name string, wrong error) error {
+// admitIfValid also takes the error in the function's arguments, or nil. The caller holds mu.
+func (w *workflow) admitIfValid(ctx context.Context, function, name string, wrong error) error {
 	if wrong != nil {
 		return w.refuse(wrong)
 	}
-	return cmp.Or(w.require(function), w.admit(ctx, function, name))
+	return w.admit(ctx, function, name)
 }
 
 // begin admits a step, race or event, and returns its unique name. The caller holds mu.
@@ -176,13 +164,8 @@ func (w *workflow) begin(
 func (w *workflow) beginEvent(
 	ctx context.Context, function, automatic string, s callSettings,
 ) (eventState, error) {
-	// After each of these refusals, begin returns the error.
 	if err := s.check(function); err != nil {
-		_ = w.refuse(err)
-	} else if function == "Timer" || function == "Receive" {
-		_ = w.require(function)
-	} else if s.timeout != nil || s.window != nil {
-		_ = w.require("a Timeout or Concurrency")
+		_ = w.refuse(err) // Then begin returns it.
 	}
 	name, err := w.begin(ctx, function, *cmp.Or(s.name, &automatic), s.name != nil)
 	return eventState{w: w, name: name}, err

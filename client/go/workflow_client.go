@@ -73,7 +73,7 @@ func (c *Client) listStepsFrom(
 }
 
 // KickStep is like [Client.KickJob], and repeats a failed step or call even if the handler has
-// acted on its failure. It requires feature level 8.
+// acted on its failure.
 func (c *Client) KickStep(ctx context.Context, id uint64, step string) error {
 	request := &pb.KickJobsRequest{JobIds: []uint64{id}, Steps: []string{step}}
 	response, err := c.API().KickJobs(ctx, request)

@@ -179,7 +179,7 @@ func (w *workflow) mustStoreFirst(verdict Verdict) bool {
 		w.checkPatches(atEnd)
 	}
 	switch {
-	case w.broken || !w.allowsWaits:
+	case w.broken:
 		return false
 	case w.patches.stopRow != nil:
 		w.rows.pending = []*pb.Step{w.patches.stopRow}
@@ -217,12 +217,9 @@ func (w *workflow) overrule(verdict Verdict) (Verdict, *pb.CompleteRequest) {
 	case failed && len(w.resets) > 0:
 		return verdict, &pb.CompleteRequest{Mode: pb.CompleteMode_COMPLETE_MODE_BURY, Steps: w.resets}
 	case verdict.outcome == Done && w.checksMessagesAtEnd():
-		unread := cmp.Or(w.unread(), new(uint32))
-		if *unread > 0 && !w.serverKeepsUnread() {
-			w.warn(warnings.MessagesUnread, "Job %v has left %d messages unread.", w.job.ID, *unread)
-		}
 		return verdict, &pb.CompleteRequest{
-			SeenSteps: uint32(w.rows.count), UnreadMessages: unread, UnreadRows: w.unreadRows(),
+			SeenSteps: uint32(w.rows.count), UnreadRows: w.unreadRows(),
+			UnreadMessages: cmp.Or(w.unread(), new(uint32)),
 		}
 	}
 	return verdict, nil

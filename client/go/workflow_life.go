@@ -36,8 +36,7 @@ func joinKey(base, name string) string {
 }
 
 // Patched returns false for a job that had already passed this point when the call was deployed,
-// and true for all others. The answer is stored. Ask before you start goroutines. It requires
-// feature level 8.
+// and true for all others. The answer is stored. Ask before you start goroutines.
 //
 // If a job has got true, code that reaches neither this call nor the step, call or wait after it
 // starts nothing, and gives the job back. After an hour of that, the job is buried.
@@ -49,7 +48,7 @@ func Patched(ctx context.Context, job AnyJob, name string) (bool, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	name = patchPrefix + name
-	if err := w.admitNew(ctx, "Patched", name, checkStepName(name)); err != nil {
+	if err := w.admitIfValid(ctx, "Patched", name, checkStepName(name)); err != nil {
 		return false, err
 	}
 	if w.patches.reach(name); w.rows.steps[name].end == nil {
@@ -76,9 +75,8 @@ func (w *workflow) hasLaterSteps() bool {
 
 // OnAbort names a job of up to 64 KiB that is added if this one is cancelled, expires or fails for
 // good, after its descendants have stopped. This job then ends as failed instead of being buried.
-// It takes effect at the next step, suspension or failure, and replaces an earlier one. It requires
-// feature level 8. From level 9 on, a cancel waits for the job's running steps, even beyond the
-// worker's Grace, until the handler's Timeout.
+// It takes effect at the next step, suspension or failure, and replaces an earlier one. A cancel
+// waits for the job's running steps, even beyond the worker's Grace, until the handler's Timeout.
 func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ...JobOption) error {
 	w, err := workflowOf(job, "OnAbort")
 	if err != nil {
@@ -92,7 +90,7 @@ func OnAbort(ctx context.Context, job AnyJob, queue string, data any, options ..
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.admitNew(ctx, "OnAbort", "on_abort", err); err != nil {
+	if err := w.admitIfValid(ctx, "OnAbort", "on_abort", err); err != nil {
 		return err
 	}
 	w.aborts = append(w.aborts, &pb.FollowUp{Queue: queue, Job: spec})
@@ -113,7 +111,7 @@ func (w *workflow) abortRow(name string) *pb.Step {
 // Restart runs the handler again with new data of up to 256 KiB, and without steps. The job keeps
 // its id, key, parent and unread messages. As at a return, it first waits for its calls. Return
 // Restart's error, which is never nil. No step, call or wait starts after it, unless it is a call's
-// failure. It requires feature level 8.
+// failure.
 func Restart(ctx context.Context, job AnyJob, data any) error {
 	w, err := workflowOf(job, "Restart")
 	if err != nil {
@@ -125,7 +123,7 @@ func Restart(ctx context.Context, job AnyJob, data any) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.admitNew(ctx, "Restart", "restart", err); err != nil {
+	if err := w.admitIfValid(ctx, "Restart", "restart", err); err != nil {
 		return err
 	}
 	if err := w.finishCalls(); err != nil && !w.suspended {
@@ -161,16 +159,14 @@ func bodyOf(codec Codec, data *pb.WorkResult) (body []byte, _ error) {
 	return body, err
 }
 
-// restartRows returns the rows with which the job begins again. The caller holds mu.
+// restartRows returns the rows with which the job begins again. The server adds the unread
+// messages. The caller holds mu.
 func (w *workflow) restartRows() []*pb.Step {
 	rows := []*pb.Step{w.restart}
 	ids := slices.Clone(w.rows.receivedIDs)
 	for _, message := range w.rows.messages {
 		if row := message.row; message.taken && row.MessageId != "" {
 			ids = append(ids, row.MessageId)
-		} else if !message.taken && !w.serverKeepsUnread() {
-			rows = append(rows,
-				&pb.Step{Kind: row.Kind, Name: row.Name, Result: row.Result, MessageId: row.MessageId})
 		}
 	}
 	rows[0].ReceivedIds = ids[max(len(ids)-receivedIdsMax, 0):]

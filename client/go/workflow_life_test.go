@@ -59,25 +59,6 @@ func TestRestartCarriesALargeBacklog(t *testing.T) {
 	hasResult(f, id, 7)
 }
 
-func TestWorkerCarriesAndReportsMessagesBelowLevel9(t *testing.T) {
-	f := startFlows(t)
-	log := f.logged()
-	f.options.Middleware = []holdfast.Middleware{holdfast.AtLevel8}
-	on(f, "q", func(ctx context.Context, job *intJob) (string, error) {
-		data, err := holdfast.Receive[string](ctx, job, "m").Result()
-		if job.Data == 0 {
-			err = holdfast.Restart(ctx, job, 1)
-		}
-		return data, err
-	})
-	id := f.mail("a", "")
-	f.mail("b", "")
-	f.mail("c", "")
-	equal(t, f.drain(), drained{Done: 1})
-	hasResult(f, id, "b")
-	equal(t, log.count("has left 1 messages"), 1)
-}
-
 func TestSendOutsideAStepWarnsUnlessItHasAnID(t *testing.T) {
 	f := startFlows(t)
 	to := must(f.hf.Enqueue(f.ctx, "accounts", 1)).ID

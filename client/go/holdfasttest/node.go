@@ -61,9 +61,7 @@ func Start(t testing.TB, flags ...string) *Node {
 			alive = true
 		}
 		printed, _ := os.ReadFile(output.Name())
-		if !alive && strings.Contains(string(printed), "not expected: "+clockFlag) {
-			t.Fatalf("%s is too old for a test clock: upgrade it", server.Path)
-		} else if !alive {
+		if !alive {
 			t.Fatalf("the node did not start; it printed:\n%s", printed)
 		}
 		if match := servedAddress.FindSubmatch(printed); match != nil {

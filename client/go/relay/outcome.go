@@ -141,9 +141,7 @@ func detailsOf(err error) *holdfast.Error {
 // describe returns "REASON: message", as a text that a database of any encoding can store.
 func describe(err error) string {
 	text, details := err.Error(), detailsOf(err)
-	if details.Field == "request_id_lifetime" || details.Field == "jobs" {
-		text = "the server is too old for the relay; upgrade it"
-	} else if details.Reason == "REQUEST_TABLE_FULL" {
+	if details.Reason == "REQUEST_TABLE_FULL" {
 		text = seriesLimit
 	} else if details.Reason != "" {
 		text = details.Reason + ": " + details.Message
