@@ -58,8 +58,7 @@ public final class Batch {
   }
 
   /**
-   * Makes a cancel also delete the batch's buried jobs, and those that it has adopted. Requires
-   * feature level 7.
+   * Makes a cancel also delete the batch's buried jobs, and those that it has adopted.
    *
    * <p>A batch succeeds exactly if all the work that was added is done. It adopts the earlier job
    * of a duplicate, and counts kicked jobs again. If another batch has that job, the add fails with

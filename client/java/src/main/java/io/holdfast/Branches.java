@@ -71,8 +71,6 @@ final class Branches {
       if (rows.late.contains(name)) {
         reached.add(name);
       }
-    } else if (!workflow.allowsWaits) {
-      workflow.warn(WarningKind.WORKFLOW_NEEDS_UPGRADE, name, "of a branch starts late");
     } else if (workflow.isSealed() || rows.lateNotes >= LATE_NOTES_MAX
         || rows.late.contains(name)) {
       workflow.warn(WarningKind.BRANCH_OUT_OF_STEP, name, "came after the suspension");
@@ -87,7 +85,7 @@ final class Branches {
     activity++;
     boolean isAlone = isHandlerThread() && gate == null && workflow.rows.late.isEmpty()
         && !workflow.path.isInDoubt(null);
-    if (isAlone || workflow.isSuspended() || !workflow.allowsWaits) {
+    if (isAlone || workflow.isSuspended()) {
       workflow.suspend();
       return CompletableFuture.completedFuture(null);
     } else if (gate == null) {

@@ -35,14 +35,23 @@ final class Calls {
    *     round, and {@link Pace} may raise it
    * @param connection its number; see {@link Node}
    * @param endsAtLimit whether the caller waits for room itself, so that it can report the wait
+   * @param level the feature level below which a node would misread the request
    */
-  record Limits(Duration total, Duration attempt, int connection, boolean endsAtLimit) {
+  record Limits(Duration total, Duration attempt, int connection, boolean endsAtLimit, int level) {
+    Limits(Duration total, Duration attempt, int connection, boolean endsAtLimit) {
+      this(total, attempt, connection, endsAtLimit, ServerCheck.OLDEST_LEVEL);
+    }
+
     Limits(Duration total, Duration attempt, int connection) {
       this(total, attempt, connection, false);
     }
 
     static Limits of(Duration total, int connection) {
       return new Limits(total, Times.clamp(total.dividedBy(3), PAUSE_MIN, ATTEMPT_MAX), connection);
+    }
+
+    Limits fromLevel(int lowest) {
+      return new Limits(total, attempt, connection, endsAtLimit, lowest);
     }
   }
 
@@ -315,7 +324,8 @@ final class Calls {
       // The configured endpoints decide whether such an error from a named leader counts.
       boolean doubtful = nodes.isHinted(node)
           && (error.code() == Status.Code.UNAUTHENTICATED
-              || error.code() == Status.Code.UNIMPLEMENTED);
+              || error.code() == Status.Code.UNIMPLEMENTED)
+          || ServerCheck.mayHaveNewerNode(nodes, error, tries + 1);
       // The token may have expired during the attempt. The next one may get a fresh token.
       boolean expired = !doubtful && !tokenRefused && error.is(ErrorReason.NOT_AUTHENTICATED);
       tokenRefused |= expired;
@@ -386,7 +396,7 @@ final class Calls {
         Metadata headers = warnings.withCodes(new Metadata());
         Duration wait = waitEnd.left();
         Duration limit = limitAt(node);
-        OldServers.check(node, request, () -> limitAt(node))
+        cancellable(ServerCheck.require(node, limits.level, limit))
             .thenCompose(ok -> transmit(sent, headers))
             .whenComplete((reply, thrown) -> orFail(() -> {
               Duration took = sentAt.since();
@@ -399,7 +409,7 @@ final class Calls {
                 if (hasUsedUp(took.minus(wait), limit.minus(wait))) {
                   pace.timedOut(limit.minus(wait));
                 }
-                var error = OldServers.explain(node, sent, blameBody(HoldfastException.of(thrown)));
+                var error = blameBody(HoldfastException.of(thrown));
                 LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
                 onError(this, error);
               }
@@ -417,12 +427,16 @@ final class Calls {
         if (cancelled) {
           return CompletableFuture.failedFuture(new CancellationException());
         }
-        var reply = node.call(method, sent, limits.connection, limitAt(node), headers, replies);
-        inFlight = reply;
+        return cancellable(
+            node.call(method, sent, limits.connection, limitAt(node), headers, replies));
+      }
+
+      private <T> CompletableFuture<T> cancellable(CompletableFuture<T> call) {
+        inFlight = call;
         if (cancelled) {
-          reply.cancel(false);
+          call.cancel(false);
         }
-        return reply;
+        return call;
       }
     }
   }

@@ -54,7 +54,7 @@ public final class ChildCall<R> {
 
   /**
    * Cancels the child of a call if it has not ended after this time. Its
-   * {@link ChildFailedException} then has the outcome TIMEOUT. Requires feature level 8.
+   * {@link ChildFailedException} then has the outcome TIMEOUT.
    */
   public ChildCall<R> timeout(Duration length) {
     Checks.present(length, "timeout");
@@ -63,7 +63,6 @@ public final class ChildCall<R> {
 
   /**
    * Lets a map have at most this many unfinished children. The next one starts when one ends.
-   * Requires feature level 8.
    */
   public ChildCall<R> concurrency(int children) {
     Checks.range(children, 1, Integer.MAX_VALUE, "concurrency");

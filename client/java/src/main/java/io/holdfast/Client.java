@@ -25,6 +25,7 @@ import io.holdfast.v1.ListQueuesRequest;
 import io.holdfast.v1.ListQueuesResponse;
 import io.holdfast.v1.PeekRequest;
 import io.holdfast.v1.Queue;
+import io.holdfast.v1.ResumeQueueRequest;
 import io.holdfast.v1.Step;
 import java.time.Duration;
 import java.util.Collections;
@@ -116,7 +117,7 @@ public final class Client implements AutoCloseable {
     return BulkEnqueueException.awaitAll(answers.stream().map(Producer.Answer::direct).toList());
   }
 
-  /** Adds a job that waits for your transaction. Roll back if this fails. Needs level 8. */
+  /** Adds a job that waits for your transaction. Roll back if this fails. */
   public PendingJob enqueuePending(String queue, Object data) {
     return producer.pending.add(queue, List.of(payloads.spec(data))).get(0);
   }
@@ -254,8 +255,8 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Finishes a job as done without running it. The result may be null. Needs the permission work
-   * and feature level 7. Fails with JOB_NOT_FOUND or JOB_RESERVED.
+   * Finishes a job as done without running it. The result may be null. Needs the permission work.
+   * Fails with JOB_NOT_FOUND or JOB_RESERVED.
    */
   public void finishJob(long id, Object result) {
     finish(FinishJobRequest.newBuilder().setJobId(id), result);
@@ -297,13 +298,13 @@ public final class Client implements AutoCloseable {
     kick(KickJobsRequest.newBuilder().addJobIds(id));
   }
 
-  /** Kicks a job, and repeats a failed step that its handler has acted on. Needs level 8. */
+  /** Kicks a job, and repeats a failed step that its handler has acted on. */
   public void kickStep(long id, String step) {
     kick(KickJobsRequest.newBuilder().addJobIds(id).addSteps(Checks.nonEmpty(step, "step")));
   }
 
   /**
-   * Sends a message to a workflow. Needs the permission enqueue and feature level 8. Fails with
+   * Sends a message to a workflow. Needs the permission enqueue. Fails with
    * JOB_NOT_FOUND or TOO_MANY_MESSAGES.
    */
   public JobMessage.Sent send(JobMessage message) {
@@ -362,7 +363,7 @@ public final class Client implements AutoCloseable {
 
   /**
    * Gives one group its own limits, as in {@code group -> group.maxReserved(20)}. The group need
-   * not have jobs. Needs the permission manage and feature level 7. Fails with TOO_MANY_OVERRIDES
+   * not have jobs. Needs the permission manage. Fails with TOO_MANY_OVERRIDES
    * if 100,000 groups of the queue have overrides.
    */
   public JobGroup updateGroup(String queue, String group, Consumer<GroupChange> change) {
@@ -426,7 +427,10 @@ public final class Client implements AutoCloseable {
       MethodDescriptor<Q, R> method, Q request) {
     Checks.that(method.getType() == MethodDescriptor.MethodType.UNARY,
         method.getBareMethodName() + " is a stream; use enqueueAsync or a Worker");
-    return calls.call(method, request);
+    Calls.Limits limits = Calls.Limits.of(calls.timeout, 0);
+    // A node of 0.5.0 would end the pause too.
+    boolean isNew = request instanceof ResumeQueueRequest resume && resume.getOnlyHolds();
+    return calls.call(method, request, isNew ? limits.fromLevel(10) : limits);
   }
 
   /** Returns the items of all pages of a List call. The stream reads pages as it needs them. */

@@ -99,7 +99,7 @@ final class Collector implements Feed.Room {
 
   /** Asks for whole calls, because the jobs of a remainder would make a short one. */
   @Override
-  public Feed.Demand wanted(boolean canSkip) {
+  public Feed.Demand wanted() {
     int collected = tally.of(State.READY) + unplaced.size();
     int calls = Math.max(prefetchedCalls + (running < concurrency ? 1 : 0), collected > 0 ? 1 : 0);
     // Jobs that wait in a run or for their settlement may take as much room as the running ones.

@@ -70,6 +70,11 @@ final class Failures {
     }
   }
 
+  static void logKept(Object subject, Throwable error) {
+    LOG.warn("{} is kept for later, because the server needs an upgrade: {}",
+        subject, message(error));
+  }
+
   /** Returns the start of a text as valid Unicode, and "" for null. */
   static String cut(String text) {
     String start = text == null ? "" : text.substring(0, Math.min(text.length(), MESSAGE_MAX));

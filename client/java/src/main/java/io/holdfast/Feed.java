@@ -45,8 +45,7 @@ final class Feed {
 
   /** The worker's room for the jobs of this feed's queues. */
   interface Room {
-    /** An old node cannot skip queues. */
-    Demand wanted(boolean canSkip);
+    Demand wanted();
   }
 
   /** The worker, as its streams see it. */
@@ -113,7 +112,7 @@ final class Feed {
     if (current == null || !current.answered || current.stopAsked) {
       return;
     }
-    Demand demand = room.wanted(current.canSkip);
+    Demand demand = room.wanted();
     int more = Math.max(demand.jobs - current.credits, 0);
     WorkerHealth health = receiver.health();
     var request = WorkRequest.newBuilder().setAddCredits(more);
@@ -144,21 +143,35 @@ final class Feed {
   void close() {
     for (Link link : links) {
       link.halfClose();
-      Futures.pause(QUIET).thenRun(() -> link.call.cancel("the worker has closed", null));
+      Futures.pause(QUIET).thenRun(() -> link.cancel("the worker has closed"));
     }
   }
 
   private void connect() {
     current = null;
     if (!stopping) {
-      current = new Link(nodes.pick(routeKey));
-      links.add(current);
-      Metadata headers = Node.askingFor(routeKey);
-      current.node.watch(0).follow(current.onMove);
-      current.call.start(current, headers);
-      current.call.request(1);
+      var link = new Link(nodes.pick(routeKey));
+      current = link;
+      links.add(link);
+      // The watch gives up a silent check as it does a silent subscription.
+      loop.when(ServerCheck.require(link.node, ServerCheck.OLDEST_LEVEL, STALL_MAX),
+          (ok, error) -> subscribe(link, error));
+    }
+  }
+
+  /** Follows the check of the link's node. The error is null if the node has passed it. */
+  private void subscribe(Link link, HoldfastException error) {
+    if (link.stopAsked || link.halfClosed) {
+      links.remove(link);
+    } else if (error != null) {
+      onEnd(link, error);
+    } else {
+      link.call = link.node.open(HoldfastGrpc.getWorkMethod(), 0, null);
+      link.node.watch(0).follow(link.onMove);
+      link.call.start(link, Node.askingFor(routeKey));
+      link.call.request(1);
       // Credits follow the answer, so a node that is given up before then holds no jobs for us.
-      current.call.sendMessage(WorkRequest.newBuilder().setSubscribe(subscription).build());
+      link.call.sendMessage(WorkRequest.newBuilder().setSubscribe(subscription).build());
     }
   }
 
@@ -168,7 +181,6 @@ final class Feed {
     warnings.log(response.getWarningsList());
     if (!link.answered && link == current) {
       link.answered = true;
-      link.canSkip = response.getWindow().getSkipsQueues();
       link.key = response.getWindow().getStreamKey();
       failures = 0;
       stalls = 0;
@@ -213,8 +225,9 @@ final class Feed {
     }
     // The server ends a stream when its token expires. The next one may have a fresh token.
     boolean expired = link.answered && error.code() == Status.Code.UNAUTHENTICATED;
-    if (error.isLasting() && !expired && !nodes.isHinted(link.node)
-        || error.is(ErrorReason.WARNING_REJECTED)) {
+    boolean doubtful =
+        nodes.isHinted(link.node) || ServerCheck.mayHaveNewerNode(nodes, error, failures + 1);
+    if (error.isLasting() && !expired && !doubtful || error.is(ErrorReason.WARNING_REJECTED)) {
       receiver.fail(error);
       return;
     }
@@ -252,7 +265,7 @@ final class Feed {
     if (!endReleasesJobs || !old.answered) {
       old.halfClose();
       Duration linger = old.silent && !old.key.isEmpty() ? Duration.ZERO : LINGER;
-      loop.after(linger, () -> old.call.cancel("the stream was replaced", null));
+      loop.after(linger, () -> old.cancel("the stream was replaced"));
     }
   }
 
@@ -338,10 +351,10 @@ final class Feed {
   /** One stream. gRPC calls its listener methods, which post to the loop. */
   private final class Link extends ClientCall.Listener<WorkResponse> {
     final Node node;
-    final ClientCall<WorkRequest, WorkResponse> call;
     final Deadline openedAt = Deadline.after(Duration.ZERO);
     final Runnable onMove = () -> loop.execute(() -> leaveHungAddress(this));
     final ReceivedLeases received = new ReceivedLeases();
+    volatile ClientCall<WorkRequest, WorkResponse> call; // Null until the node has been checked.
     ByteString key = ByteString.EMPTY; // Empty: the stream cannot be reported.
     WorkerHealth health = WorkerHealth.getDefaultInstance();
     Deadline suspectAt = Deadline.after(SUSPECT);
@@ -349,7 +362,6 @@ final class Feed {
     Deadline askAt = Deadline.after(ASK_LEADER);
     List<String> skipped = List.of(); // As last sent.
     int credits;
-    boolean canSkip;
     boolean answered;
     boolean givesHints;
     boolean busy; // Jobs have arrived since the last probe.
@@ -360,20 +372,25 @@ final class Feed {
 
     Link(Node node) {
       this.node = node;
-      call = node.open(HoldfastGrpc.getWorkMethod(), 0, null);
     }
 
     void stopPushing() {
-      if (!stopAsked) {
-        stopAsked = true;
+      if (!stopAsked && call != null) {
         call.sendMessage(WorkRequest.newBuilder().setStopPushing(true).build());
       }
+      stopAsked = true;
     }
 
     void halfClose() {
-      if (!halfClosed) {
-        halfClosed = true;
+      if (!halfClosed && call != null) {
         call.halfClose();
+      }
+      halfClosed = true;
+    }
+
+    void cancel(String why) {
+      if (call != null) {
+        call.cancel(why, null);
       }
     }
 

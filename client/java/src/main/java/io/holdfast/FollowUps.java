@@ -7,6 +7,7 @@ import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.OnRepeat;
 import io.holdfast.v1.TypedAttribute;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.regex.Pattern;
 
 /**
@@ -29,7 +30,9 @@ final class FollowUps {
     size(attributeBytes(job), ServerLimits.ATTRIBUTE_BYTES_MAX, "attributes");
     checkAttributeNames(job);
     checkDeduplication(job);
-    span(job.getDelay(), job.hasRunAt() ? "runAt" : "delay", Duration.ZERO, Times.LONGEST);
+    span(job.getDelay(), "delay", Duration.ZERO, Times.LONGEST);
+    Checks.that(!Times.fromProto(job.getRunAt()).isAfter(Instant.now().plus(Times.LONGEST)),
+        "the follow-up's runAt must be within " + Times.LONGEST.toDays() + " days");
   }
 
   /** Makes the further checks for the follow-up of a batch, and returns it. */

@@ -69,12 +69,12 @@ public final class Handle<R> {
   /**
    * Stops a timer, a receive, or the children of a call with their descendants. It does not block,
    * and the handle can then no longer fail the job. The result of a call still waits for the
-   * child's end, which may be a success. Requires feature level 8.
+   * child's end, which may be a success.
    */
   public void cancel() {
     StepRun.checkOutside(workflow.job, "cancel");
     synchronized (workflow) {
-      workflow.require("cancel").admit(event.name + ":cancel");
+      workflow.admit(event.name + ":cancel");
       event.cancelled |= !event.delivered || event instanceof Calling;
       event.withdraw();
     }
@@ -97,7 +97,7 @@ public final class Handle<R> {
   private CompletableFuture<Void> block(Asker asker) {
     StepRun.checkOutside(workflow.job, "result");
     synchronized (workflow) {
-      if (!workflow.isSuspended() || !workflow.allowsWaits || workflow.branches.isUnwinding()) {
+      if (!workflow.isSuspended() || workflow.branches.isUnwinding()) {
         workflow.checkMark();
       }
       if (event.isVoid()) {

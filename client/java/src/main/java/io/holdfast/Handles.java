@@ -63,8 +63,7 @@ final class Handles {
   Handle<Void> timer(Step.Builder plan, String name) {
     boolean isSleep = plan.getKind() == StepKind.STEP_KIND_SLEEP;
     synchronized (workflow) {
-      String unique = isSleep
-          ? workflow.begin(name, "sleep") : workflow.require("timer").begin(name, "timer");
+      String unique = workflow.begin(name, isSleep ? "sleep" : "timer");
       var timer = new Timing(rows, plan.setName(unique).build());
       workflow.events.add(timer);
       return new Handle<>(workflow, timer, none -> null);
@@ -76,7 +75,7 @@ final class Handles {
     Checks.present(type, "type");
     String automatic = cut("receive:" + StepNames.check(message));
     synchronized (workflow) {
-      String name = workflow.require("receive").begin(null, automatic);
+      String name = workflow.begin(null, automatic);
       var receive = new Receiving(rows, name, message);
       receive.timeout = timeout(name, timeout);
       receive.ask();
@@ -89,7 +88,7 @@ final class Handles {
   Handle<?> first(String wanted, List<Handle<?>> handles) {
     CompletableFuture<Void> gate;
     synchronized (workflow) {
-      String name = workflow.require("first").begin(wanted, "first");
+      String name = workflow.begin(wanted, "first");
       List<Handle<?>> runners = runners(name, handles);
       Handle<?> winner = null;
       for (Handle<?> one : runners) {
@@ -142,9 +141,6 @@ final class Handles {
   /** Each child's step has the part of its name that follows the call's. */
   private Calling add(ChildCall<?> call, List<Child.Builder> children, boolean isNamedList) {
     synchronized (workflow) {
-      if (call.limit != null || call.window > 0) {
-        workflow.require("a timeout or concurrency");
-      }
       int before = workflow.names.size();
       var calling = new Calling(rows, workflow.begin(call.name, cut(call.queue)), call.window);
       try {
@@ -197,11 +193,11 @@ final class Handles {
     String first = storedDigest(map.name + "[0]" + rows.round());
     boolean shifted = first.contains("/") && !first.endsWith("/" + map.children.size())
         || !Collections.disjoint(gone, come);
-    if (shifted && workflow.allowsWaits) {
+    if (shifted) {
       throw workflow.fail(new IllegalStateException("the list of the map \"" + map.name + "\" has "
           + "another length or order than in an earlier run. Build the list in job.step, or give "
           + "job.map a function for each item's key"));
-    } else if (shifted || !gone.isEmpty()) {
+    } else if (!gone.isEmpty()) {
       workflow.warn(WarningKind.MAP_DATA_CHANGED, map.name, "has changed");
     }
   }

@@ -187,6 +187,13 @@ public class HoldfastException extends RuntimeException {
     return copy;
   }
 
+  /** Turns the error of a preceding call into that of a request which was never sent. */
+  HoldfastException beforeSending() {
+    HoldfastException copy = withOutcomeKnown(true);
+    copy.reason = retryable && !outcomeKnown ? "NODE_UNAVAILABLE" : reason;
+    return copy;
+  }
+
   /** Returns whether the status lacks Holdfast's ErrorInfo. */
   boolean isBare() {
     return bare;
@@ -232,7 +239,7 @@ public class HoldfastException extends RuntimeException {
 
   /** Returns whether a node has explained why it cannot serve, as with a stopped shard. */
   boolean isNodesRefusal() {
-    return retryable && outcomeKnown && !isUnreachable();
+    return retryable && outcomeKnown && !bare && !isUnreachable();
   }
 
   static boolean isConnectFailure(Throwable cause) {

@@ -22,11 +22,10 @@ import org.slf4j.LoggerFactory;
  * A job whose data has the type T. Thread-safe.
  *
  * <p>With {@link #call}, {@link #map}, {@link #step} and {@link #sleep}, its handler is a workflow.
- * They require feature level 7. After each {@link Suspension} the handler runs again from the top,
- * and finished steps return their stored results. Steps match by name. A second use of a name in
- * one run fails the attempt, even if the handler catches the exception. Unnamed calls and sleeps
- * get a counter, as in QUEUE#2, so name those that different threads start. Timers, races,
- * messages, attempts, restarts, cleanups and patches require level 8.
+ * After each {@link Suspension} the handler runs again from the top, and finished steps return
+ * their stored results. Steps match by name. A second use of a name in one run fails the attempt,
+ * even if the handler catches the exception. Unnamed calls and sleeps get a counter, as in QUEUE#2,
+ * so name those that different threads start.
  *
  * <p>Those methods throw an IllegalStateException inside a step's function, in a handler for many
  * jobs, and after the handler has ended. A returned future must also end if its work throws a
@@ -224,8 +223,7 @@ public final class Job<T> {
   }
 
   /**
-   * Adds a job exactly once if this one succeeds, and not otherwise. It does not block. More than
-   * 100 follow-ups require feature level 7.
+   * Adds a job exactly once if this one succeeds, and not otherwise. It does not block.
    *
    * @throws IllegalArgumentException above 10,000 follow-ups or 15 MiB, or if no server would
    *     accept the queue's name or the job

@@ -51,8 +51,8 @@ public final class JobMessage {
 
   /**
    * If no job has the dedup key, adds one that gets the message, and keeps the key until it is
-   * done. Its data can be a {@link NewJob}. From feature level 9 on, that also happens if the key's
-   * job is done without receiving the message.
+   * done. Its data can be a {@link NewJob}. That also happens if the key's job is done without
+   * receiving the message.
    */
   public JobMessage orEnqueue(Object jobData) {
     return new JobMessage(request.toBuilder(), data, NewJob.of(jobData));

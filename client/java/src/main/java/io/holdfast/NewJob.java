@@ -138,12 +138,7 @@ public final class NewJob {
   }
 
   JobSpec.Builder options() {
-    if (!spec.hasRunAt()) {
-      return spec.toBuilder();
-    }
-    // Older servers know only the delay.
-    Duration delay = Duration.between(Instant.now(), Times.fromProto(spec.getRunAt()));
-    return spec.toBuilder().setDelay(Times.toProto(delay.isNegative() ? Duration.ZERO : delay));
+    return spec.toBuilder();
   }
 
   private NewJob with(JobSpec.Builder changed) {

@@ -46,8 +46,8 @@ final class Node {
   record Reply<R>(R message, Metadata headers) {}
 
   final String address;
-  /** A feature level whose options the node is known to understand, or 0. */
-  volatile int knownLevel;
+  /** The feature level that the node last reported, or 0 before its {@link ServerCheck}. */
+  volatile int level;
 
   private final ChannelCredentials tls;
   private final String serverName;
@@ -176,7 +176,7 @@ final class Node {
     return connection;
   }
 
-  /** One attempt. It repeats a harmless request only to confirm that the node lacks the method. */
+  /** One attempt. */
   private final class Unary<Q extends Message, R> extends ClientCall.Listener<R> {
     private final CompletableFuture<Reply<R>> reply = new CompletableFuture<>();
     private final MethodDescriptor<Q, R> method;
@@ -189,7 +189,6 @@ final class Node {
     private volatile ClientCall<Q, R> sent;
     private volatile AddressWatch watch;
     private volatile boolean left;
-    private boolean nodeIsHoldfast;
     private Metadata headers;
     private R message;
 
@@ -206,11 +205,9 @@ final class Node {
     CompletableFuture<Reply<R>> send() {
       try {
         var call = open(method, connection, deadline.left(), options.withExecutor(replies));
-        var copy = new Metadata(); // gRPC adds the token to it.
-        copy.merge(requestHeaders);
         watch = watch(connection);
         watch.follow(onMove);
-        call.start(this, copy);
+        call.start(this, requestHeaders);
         call.request(2);
         call.sendMessage(request);
         call.halfClose();
@@ -266,28 +263,8 @@ final class Node {
     }
 
     private void onError(Status status, Metadata trailers) {
-      if (left && status.getCode() == Status.Code.CANCELLED) {
-        reply.completeExceptionally(hungAddress());
-      } else if (!Statuses.mayMeanUnknownMethod(status) || OldServers.allHave(method)) {
-        reply.completeExceptionally(failure(status, trailers));
-      } else if (nodeIsHoldfast) {
-        reply.completeExceptionally(Statuses.unknownMethod("This node has no such method."));
-      } else {
-        // Another connection might lead to another proxy.
-        call(AdminGrpc.getGetNodeInfoMethod(), GetNodeInfoRequest.getDefaultInstance(), connection,
-            deadline.left(), new Metadata()).whenComplete((info, error) -> {
-              // A node that rejects the token is still a node.
-              nodeIsHoldfast = error == null || HoldfastException.of(error).isLasting();
-              if (!nodeIsHoldfast) {
-                reply.completeExceptionally(failure(status, trailers));
-              } else if (Requests.isRepeatable(method, request)) {
-                send();
-              } else {
-                reply.completeExceptionally(Statuses.unknownMethod(
-                    address + " has no such method, or a proxy has no route for it."));
-              }
-            });
-      }
+      boolean isLeft = left && status.getCode() == Status.Code.CANCELLED;
+      reply.completeExceptionally(isLeft ? hungAddress() : failure(status, trailers));
     }
   }
 }

@@ -73,9 +73,6 @@ final class OutboxRows {
         default -> throw new IllegalArgumentException("the outbox table cannot hold " + name);
       }
     });
-    if (job.hasRunAt()) {
-      row.remove("delay"); // It is there only for older servers.
-    }
   }
 
   private static String interval(Duration span) {

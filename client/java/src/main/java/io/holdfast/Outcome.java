@@ -36,9 +36,16 @@ record Outcome(
     return new Outcome(Ending.DONE, ReleaseRequest.getDefaultInstance(), result, followUps, null);
   }
 
-  /** Logs a failure of the subject, which is a job or a call. A skip gets no result. */
+  /**
+   * Logs a failure of the subject, which is a job or a call. A skip gets no result. If the server
+   * needs an upgrade, the job goes back without a failure.
+   */
   static Outcome thrown(Object subject, Throwable error) {
     Verdict verdict = error instanceof Verdict chosen ? chosen : Verdict.retry("");
+    if (ServerCheck.needsUpgrade(error)) {
+      Failures.logKept(subject, error);
+      verdict = Verdict.snooze(ServerCheck.UPGRADE_DELAY);
+    }
     Invocation.noteVerdict(null); // A handler may settle other jobs than its own.
     ReleaseRequest.Builder release = verdict.release.toBuilder();
     if (verdict.ending.isFailure()) {

@@ -37,7 +37,7 @@ final class Outgoing {
   Outgoing(Workflow workflow) {
     this.workflow = workflow;
     rows = workflow.rows;
-    resends = workflow.job.info().getResendChildren() || !workflow.allowsWaits;
+    resends = workflow.job.info().getResendChildren();
   }
 
   /** Returns false if the child must wait for a later round. */
@@ -71,7 +71,7 @@ final class Outgoing {
 
   /** Returns all that the handler has done before a step's effect. */
   AddStepsRequest.Builder beforeStep() {
-    if (workflow.allowsWaits && !workflow.events.isEmpty()) {
+    if (!workflow.events.isEmpty()) {
       startEvents();
     }
     return AddStepsRequest.newBuilder().addAllSteps(rows.takePending()).addAllSteps(timers)
@@ -82,14 +82,12 @@ final class Outgoing {
   CompleteRequest suspension() {
     var request = rows.inbox.report(CompleteRequest.newBuilder())
         .setMode(CompleteMode.COMPLETE_MODE_SUSPEND).setSeenSteps(rows.count);
-    if (workflow.allowsWaits && workflow.job.lastProgress != JobProgress.getDefaultInstance()) {
+    if (workflow.job.lastProgress != JobProgress.getDefaultInstance()) {
       request.setProgress(workflow.job.lastProgress);
     }
     if (workflow.life.isRestarting() && rows.openCalls().isEmpty()) {
-      if (workflow.job.info().getAllowsUnreadRows()) {
-        request.addAllUnreadRows(rows.inbox.unreadRows());
-      }
-      return request.addAllSteps(workflow.life.restartRows()).build();
+      return request.addAllUnreadRows(rows.inbox.unreadRows())
+          .addAllSteps(workflow.life.restartRows()).build();
     } else if (resends) {
       workflow.calls().forEach(call -> call.resend(this));
     }
@@ -98,7 +96,7 @@ final class Outgoing {
     if (sleep != null) {
       noteMessages();
       request.setDelay(sleep.plan.getDelay()).addAllSteps(rows.takePending()).addSteps(sleep.plan);
-    } else if (workflow.allowsWaits) {
+    } else {
       request.setWait(wake()).addAllSteps(rows.takePending()).addAllSteps(timers);
     }
     return request.addAllChildren(children).addAllCancel(cancels).build();
@@ -110,21 +108,15 @@ final class Outgoing {
     if (waits.isEmpty() || !(waits.get(0) instanceof Timing sleep)
         || sleep.plan.getKind() != StepKind.STEP_KIND_SLEEP || rows.get(sleep.name).hasBegun()) {
       return null;
-    } else if (workflow.allowsWaits) {
-      boolean alone = waits.size() == 1 && workflow.branches.late.isEmpty()
-          && rows.openCalls().isEmpty() && workflow.events.stream()
-              .allMatch(other -> other == sleep || other.isVoid() || other.hasEnded());
-      return alone ? sleep : null;
-    } else if (workflow.calls().allMatch(Calling::hasEnded)) {
-      return sleep;
     }
-    workflow.warn(WarningKind.WORKFLOW_NEEDS_UPGRADE, sleep.name, "begins after the calls");
-    return null;
+    boolean alone = waits.size() == 1 && workflow.branches.late.isEmpty()
+        && rows.openCalls().isEmpty() && workflow.events.stream()
+            .allMatch(other -> other == sleep || other.isVoid() || other.hasEnded());
+    return alone ? sleep : null;
   }
 
   private void startEvents() {
-    room = ServerLimits.CHILDREN_MAX
-        - (workflow.allowsWaits ? rows.openCalls().size() : children.size());
+    room = ServerLimits.CHILDREN_MAX - rows.openCalls().size();
     workflow.events.forEach(event -> event.start(this));
   }
 
@@ -148,7 +140,7 @@ final class Outgoing {
       rows.note(StepRows.BRANCHES, String.join("\n", branches.late));
     }
     noteMessages();
-    // Without a number, older workers can still run the job.
+    // Without a number, a worker that lacks knows_waits can still run the job.
     boolean isEarly = !messages.isEmpty() || wakeRows < rows.openCalls().size();
     return wait.setWakeAfter(isEarly ? wakeRows : 0).setWakeAtMicros(wakeMicros);
   }

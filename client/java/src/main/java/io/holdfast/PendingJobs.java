@@ -22,7 +22,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -45,13 +44,11 @@ final class PendingJobs {
   volatile Duration renewalInterval = Duration.ofSeconds(10);
 
   private final Calls calls;
-  private final BooleanSupplier inTransaction;
   private final Map<Long, Open> open = new HashMap<>();
   private boolean hasTimer;
 
-  PendingJobs(Calls calls, BooleanSupplier inTransaction) {
+  PendingJobs(Calls calls) {
     this.calls = calls;
-    this.inTransaction = inTransaction;
   }
 
   /** If one job fails, it cancels the others. */
@@ -70,9 +67,6 @@ final class PendingJobs {
       }
     } catch (HoldfastException error) {
       PendingJob.cancelAll(added);
-      if (error.code() == Status.Code.UNIMPLEMENTED && inTransaction.getAsBoolean()) {
-        calls.warnings.log(WarningKind.PENDING_UNSUPPORTED, queue, "No pending job was added.");
-      }
       throw error;
     }
     return List.copyOf(added);

@@ -1,7 +1,6 @@
 package io.holdfast;
 
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 
 /**
@@ -29,11 +28,11 @@ final class Places implements Feed.Room {
   }
 
   @Override
-  public Feed.Demand wanted(boolean canSkip) {
+  public Feed.Demand wanted() {
     int completing = 0;
     int inLine = 0;
     var skipped = new ArrayList<String>();
-    for (BlockedQueue queue : canSkip ? blocked.list() : List.<BlockedQueue>of()) {
+    for (BlockedQueue queue : blocked.list()) {
       Binding binding = bindings.get(queue.queue());
       if (binding.slots() == slots && !binding.takesMany()) {
         int waiting = runs.get(queue.queue()).waiting();

@@ -1,6 +1,5 @@
 package io.holdfast;
 
-import io.grpc.Status;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
@@ -54,7 +53,7 @@ final class Producer {
 
   Producer(Calls calls, BooleanSupplier inTransaction) {
     this.calls = calls;
-    pending = new PendingJobs(calls, inTransaction);
+    pending = new PendingJobs(calls);
     this.inTransaction = calls.warnings.isSilenced(WarningKind.ENQUEUE_OUTSIDE_TRANSACTION)
         ? () -> false : inTransaction;
   }
@@ -182,9 +181,7 @@ final class Producer {
           .filter(i -> i == 0 || part.get(i).caller != part.get(i - 1).caller).toArray();
       return starts[starts.length / 2];
     }
-    boolean oneJobsFault =
-        error.field().startsWith("jobs") || error.code() == Status.Code.UNIMPLEMENTED;
-    return oneJobsFault ? part.size() / 2 : 0;
+    return error.field().startsWith("jobs") ? part.size() / 2 : 0;
   }
 
   /** The error of a call states only that call's own time. */

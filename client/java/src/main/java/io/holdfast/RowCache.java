@@ -40,7 +40,7 @@ final class RowCache {
       rows = StepRows.read(calls, job.getId(), 0);
     }
     long size = rows.stream().mapToLong(row -> row.getSerializedSize() + ROW_OVERHEAD_BYTES).sum();
-    if (job.getAllowsWaits() && size <= BYTES_MAX) {
+    if (size <= BYTES_MAX) {
       put(job.getId(), new Entry(rows, size));
     }
     return rows;

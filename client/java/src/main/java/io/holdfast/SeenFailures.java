@@ -138,10 +138,8 @@ final class SeenFailures {
       one.namesBefore = workflow.names.size() - 1;
       if (one.stored) {
         checkPath(one);
-      } else if (one.step != null && workflow.allowsWaits) {
-        one.step.setNext(name, !isOwn);
       } else if (one.step != null) {
-        workflow.warn(WarningKind.WORKFLOW_NEEDS_UPGRADE, one.name, "has failed, and will repeat");
+        one.step.setNext(name, !isOwn);
       }
     }
   }
@@ -188,12 +186,10 @@ final class SeenFailures {
     Seen undone = causes.stream().filter(one -> !retries && isActedOn(one) && followsSuccess(one))
         .filter(one -> one.receive == null).findFirst().orElse(null);
     Throwable decided = end.error;
-    if (undone != null && workflow.allowsWaits) {
+    if (undone != null) {
       storeAll();
       decided = Verdict.bury(advice(end.message, undone.name)).because(end.error);
-    } else if (undone != null) {
-      workflow.warn(WarningKind.WORKFLOW_NEEDS_UPGRADE, undone.name, "can repeat after an undo");
-    } else if (workflow.allowsWaits) {
+    } else {
       for (Seen one : own) {
         if (keepOrReset(one, causes.contains(one), retries) && retries && causes.isEmpty()) {
           workflow.warn(WarningKind.RETRY_KEEPS_FAILURE, one.name, "stays failed");
@@ -307,7 +303,7 @@ final class SeenFailures {
   }
 
   private void store(Seen one) {
-    if (workflow.allowsWaits && one.step != null && !one.stored) {
+    if (one.step != null && !one.stored) {
       one.stored = true;
       rows.pend(one.step.row(one.name));
       if (one.step.isPartial()) {

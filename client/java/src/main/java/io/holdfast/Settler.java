@@ -219,14 +219,9 @@ final class Settler {
     var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(Stream.of(job)), 0,
         request instanceof CompleteRequest || request instanceof AddStepsRequest);
     return Requests.sendWithId(request, PATIENCE, identified -> untilDefinite(
-        () -> Calls.outlast(leaseEnd, error -> error.isUndecided() || leaderLags(job, error),
+        () -> Calls.outlast(leaseEnd, HoldfastException::isUndecided,
             () -> calls.call(method, identified, limits)).thenApply(results),
         Deadline.after(PATIENCE)));
-  }
-
-  /** The job shows that the cluster has the level, so its leader is about to learn it. */
-  private static boolean leaderLags(Job<?> job, HoldfastException error) {
-    return error.is(ErrorReason.FEATURE_LEVEL_TOO_LOW) && job.info().getAllowsWaits();
   }
 
   /** A call can succeed although the shard of some leases did not answer. */

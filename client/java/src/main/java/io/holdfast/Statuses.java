@@ -38,7 +38,7 @@ final class Statuses {
       "This port serves gRPC, ",
       "Too many connections.");
 
-  /** From our gRPC, or from that of a node with --grpc-server=library. */
+  /** From our gRPC, or from a node. */
   private static final Pattern TOO_LARGE = Pattern.compile("(?i)(server: |decompressed )?"
       + "(gRPC message exceeds maximum size|received message larger than max"
       + "|received (initial )?metadata size exceeds)");
@@ -64,17 +64,6 @@ final class Statuses {
     }
     error.initCause(cause);
     return error;
-  }
-
-  /** An old server says this of an unknown method, and Envoy says it of a missing route. */
-  static boolean mayMeanUnknownMethod(Status status) {
-    return status.getCode() == Status.Code.UNIMPLEMENTED
-        && Objects.toString(status.getDescription(), "").isEmpty();
-  }
-
-  /** For such a status, once the node has shown that it is Holdfast. */
-  static HoldfastException unknownMethod(String text) {
-    return parse(Status.UNIMPLEMENTED.withDescription(text), null);
   }
 
   private static HoldfastException parse(Status status, Metadata trailers) {

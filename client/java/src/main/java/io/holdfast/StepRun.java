@@ -61,9 +61,6 @@ final class StepRun<R> {
 
   StepRun<R> attempts(int most) {
     Checks.range(most, 1, Integer.MAX_VALUE, "attempts");
-    if (most > 1) {
-      workflow.require("a step with attempts");
-    }
     attempts = most;
     return this;
   }
@@ -217,6 +214,10 @@ final class StepRun<R> {
       return;
     }
     Throwable decisive = Verdicts.decisive(error);
+    if (ServerCheck.needsUpgrade(decisive)) { // The handler must not undo its work for this error.
+      workflow.hide(decisive);
+      workflow.checkMark();
+    }
     Ending ending = decisive instanceof Verdict verdict ? verdict.ending : Ending.FAILED;
     boolean mayRetry = attempts > 1 && ending == Ending.FAILED && !job.settler.retries.isLast(job);
     var seen = new SeenFailures.Seen(name, error, StoredError.of(error));

@@ -50,7 +50,7 @@ final class StepStore {
 
   void sendValue(Step row) {
     send("the step \"" + row.getName() + "\"", () -> pending().addSteps(row));
-    progressed = workflow.allowsWaits;
+    progressed = true;
   }
 
   void sendLast() {

@@ -11,7 +11,7 @@ import java.util.function.BiConsumer;
  *
  * <p>A job must match on every attribute that the filter names, of which there can be 8. For one
  * attribute, any of its up to 64 values and prefixes will do. Comparisons are case-sensitive, and
- * no character has a special meaning. A filter requires feature level 7.
+ * no character has a special meaning.
  */
 public final class Subscription {
   final Subscriber subscriber;

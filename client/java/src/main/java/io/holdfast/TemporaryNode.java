@@ -171,9 +171,7 @@ public final class TemporaryNode implements AutoCloseable {
       boolean hopeless = !server.isAlive() || deadline.passed();
       String text = new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
       Matcher found = ADDRESS.matcher(text);
-      if (hopeless && text.contains("not expected: " + TestClock.FLAG)) {
-        throw new IOException("the server is too old for a test clock: upgrade it");
-      } else if (hopeless) {
+      if (hopeless) {
         throw new IOException("the temporary node did not start; it printed:\n"
             + text.substring(Math.max(text.length() - 2000, 0)));
       } else if (found.find()) {

@@ -6,7 +6,7 @@ public enum TtlChange {
   LATER_JOBS,
   /**
    * Also the jobs that the queue already has, unless they have their own ttl. It counts from their
-   * enqueue, so a shorter one can expire them at once. Requires nodes of 0.4.0.
+   * enqueue, so a shorter one can expire them at once.
    */
   RETROACTIVE
 }

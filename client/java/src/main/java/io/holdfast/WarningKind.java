@@ -203,10 +203,6 @@ enum WarningKind {
           + " errors. A handler that depends on them can take another path, and do its work "
           + "twice. Race with first instead of select or anyOf. Catch such an error inside "
           + "its step, and return a value that describes it."),
-  WORKFLOW_NEEDS_UPGRADE("workflow_needs_upgrade", false, false, false,
-      "Below feature level 8, a workflow can repeat a failure that it has handled, and "
-          + "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
-          + "cluster upgrade`."),
   RETRY_KEEPS_FAILURE("retry_keeps_failure", false, false, false,
       "The handler has acted on a step's error, so the next attempt gets the same error"
           + " without running that step. To run the step again, end the handler with a Retry "
@@ -278,10 +274,6 @@ enum WarningKind {
   PENDING_UNDECIDED("pending_undecided", false, false, false,
       "A pending job was neither released nor cancelled, so it will run, also after a "
           + "rollback. Cancel the job when its transaction rolls back."),
-  PENDING_UNSUPPORTED("pending_unsupported", false, true, false,
-      "The cluster is below feature level 8, so a job that is enqueued in a transaction"
-          + " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
-          + "upgrade`, or use the outbox."),
   RESULT_POLLED_IN_TRANSACTION("result_polled_in_transaction", false, true, false,
       "A transaction is polling the result of its own task, so the task will run before"
           + " the commit, and a rollback will not cancel it. Wait for the result after the "

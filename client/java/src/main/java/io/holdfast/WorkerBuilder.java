@@ -98,18 +98,6 @@ public final class WorkerBuilder {
     return on(Checks.present(queue, "queue").name(), queue.type(), handler);
   }
 
-  /**
-   * Handles a queue's jobs, and ignores the value of the handler's expression.
-   *
-   * @deprecated Java discards the value of a lambda such as {@code job -> sendAsync(job.data())}.
-   *     So the job is deleted while its work still runs, and is lost if that work fails. Use
-   *     {@link #on(String, Class, ReturningHandler) on}, which receives the value and waits for it.
-   */
-  @Deprecated
-  public <T> WorkerBuilder handle(String queue, Class<T> type, Handler<T> handler) {
-    return on(queue, type, handler);
-  }
-
   /** Does the same as {@link #on(String, Class, ReturningHandler)}. */
   public <T> WorkerBuilder handleWithResult(String queue, Class<T> type, ResultHandler<T> handler) {
     Checks.present(handler, "handler");

@@ -1,6 +1,5 @@
 package io.holdfast;
 
-import io.grpc.Status;
 import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.Step;
 import io.holdfast.v1.WorkResult;
@@ -25,8 +24,6 @@ final class Workflow {
   }
 
   final Job<?> job;
-  /** Whether the cluster has feature level 8. */
-  final boolean allowsWaits;
   final StepRows rows = new StepRows();
   final StepNames names = new StepNames();
   final List<Awaitable> events = new ArrayList<>();
@@ -46,7 +43,6 @@ final class Workflow {
 
   Workflow(Job<?> job) {
     this.job = job;
-    allowsWaits = job.info().getAllowsWaits();
     rows.now = job.info().getLogMicros();
   }
 
@@ -84,15 +80,6 @@ final class Workflow {
 
   synchronized boolean hasRunningStep() {
     return branches.runningSteps > 0;
-  }
-
-  /** Stops the run below feature level 8. */
-  Workflow require(String feature) {
-    if (!allowsWaits) {
-      throw fail(new HoldfastException(Status.Code.UNIMPLEMENTED, "SERVER_TOO_OLD", feature
-          + " requires feature level 8; upgrade all nodes, and run `holdfast cluster upgrade`"));
-    }
-    return this;
   }
 
   /** Throws unless the handler may do what has this name. */
@@ -228,7 +215,7 @@ final class Workflow {
     var end = SeenFailures.FailedRun.of(error);
     synchronized (this) {
       failures.checkPaths(end, since);
-      if (end.buries() && allowsWaits && !isMarked()
+      if (end.buries() && !isMarked()
           && calls().anyMatch(call -> call.counts() && call.open() > 0)) {
         // It waits for the other calls, so that one kick can repeat all that fail.
         calls().forEach(call -> call.cancelled |= call.open() == 0);
@@ -375,21 +362,14 @@ final class Workflow {
   synchronized Outcome done(Outcome plain) {
     job.settler.rowCache.take(job.id());
     rows.inbox.items.forEach(item -> item.taken |= item.skipped);
-    boolean namesRows = job.info().getAllowsUnreadRows(); // The server then gives the warning.
-    if (!namesRows && rows.inbox.unread() > 0) {
-      job.warn(WarningKind.MESSAGES_UNREAD,
-          "Job " + job.id() + " has left " + rows.inbox.unread() + " messages unread.");
-    }
     var check = CompleteRequest.newBuilder().setSeenSteps(rows.count)
-        .setUnreadMessages(rows.inbox.unread());
-    check.addAllUnreadRows(namesRows ? rows.inbox.unreadRows() : List.of());
+        .setUnreadMessages(rows.inbox.unread()).addAllUnreadRows(rows.inbox.unreadRows());
     return checksMessagesAtEnd() ? plain.sentAs(check.build()) : plain;
   }
 
   /** A message with orEnqueue may come for a key although the handler has asked for none. */
   private boolean checksMessagesAtEnd() {
-    return rows.inbox.isUsed() || rows.count > 0 && job.info().getAllowsUnreadRows()
-        && !job.info().getDedupKey().isEmpty();
+    return rows.inbox.isUsed() || rows.count > 0 && !job.info().getDedupKey().isEmpty();
   }
 
   private static RuntimeException dropped() {

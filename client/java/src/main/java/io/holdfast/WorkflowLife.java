@@ -47,7 +47,7 @@ final class WorkflowLife {
 
   /** Gives a child the base of its step keys, unless it can derive that or has no room. */
   void passPath(JobSpec.Builder child, String name) {
-    if (workflow.allowsWaits && (workflow.job.parentId() != 0 || !rows.round().isEmpty())) {
+    if (workflow.job.parentId() != 0 || !rows.round().isEmpty()) {
       try {
         child.putAttributes(Rules.PATH_ATTRIBUTE, stepKey(workflow.job, name));
         FollowUps.check(workflow.job.queue(), child.build());
@@ -61,7 +61,7 @@ final class WorkflowLife {
     String name = StepNames.check(Rules.PATCH_PREFIX + Checks.nonEmpty(patch, "name"));
     synchronized (workflow) {
       workflow.path.reach(name);
-      workflow.require("patched").admit(name);
+      workflow.admit(name);
       if (rows.get(name).end == null) {
         workflow.path.decide(name);
       }
@@ -87,7 +87,7 @@ final class WorkflowLife {
 
   void onAbort(FollowUp cleanup) {
     synchronized (workflow) {
-      workflow.require("onAbort").admit("on_abort");
+      workflow.admit("on_abort");
       aborts.add(cleanup);
       if (aborts.size() > rows.aborts) {
         rows.pend(abortRow("on_abort"));
@@ -105,7 +105,7 @@ final class WorkflowLife {
       throw new IllegalStateException("restart would drop the job's follow-ups; use call instead");
     }
     synchronized (workflow) {
-      workflow.require("restart").admit("restart");
+      workflow.admit("restart");
       workflow.finishCalls();
       nextData = encoded;
       workflow.leave();
@@ -117,26 +117,24 @@ final class WorkflowLife {
     return nextData != null;
   }
 
-  /** Returns the rows with which the job begins again. It needs the workflow's lock. */
+  /**
+   * Returns the rows with which the job begins again. The server adds the unread messages. It needs
+   * the workflow's lock.
+   */
   List<Step> restartRows() {
-    var kept = new ArrayList<Step>();
     var ids = new ArrayList<>(rows.inbox.earlierIds);
     for (Inbox.Item item : rows.inbox.items) {
       if (item.taken && !item.row.getMessageId().isEmpty()) {
         ids.add(item.row.getMessageId());
-      } else if (!item.taken && !workflow.job.info().getAllowsUnreadRows()) {
-        kept.add(item.row.toBuilder().clearTime().clearLogMicros().build());
       }
     }
     Step.Builder first = StepRows.row(StepKind.STEP_KIND_RESTART, "restart")
         .setRestarts(rows.restart.getRestarts() + 1)
         .addAllReceivedIds(
             ids.subList(Math.max(ids.size() - Rules.RECEIVED_IDS_MAX, 0), ids.size()));
-    kept.add(0, (nextData == Payloads.NO_RESULT ? first : first.setResult(nextData)).build());
-    if (!aborts.isEmpty()) {
-      kept.add(abortRow(Rules.CARRIED_ABORT).build());
-    }
-    return kept;
+    Step restart = (nextData == Payloads.NO_RESULT ? first : first.setResult(nextData)).build();
+    return aborts.isEmpty()
+        ? List.of(restart) : List.of(restart, abortRow(Rules.CARRIED_ABORT).build());
   }
 
   private Step.Builder abortRow(String name) {

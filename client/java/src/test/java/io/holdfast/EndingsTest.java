@@ -67,13 +67,6 @@ class EndingsTest extends WithNode {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
-  void handleStillWorksAsReleased() {
-    Worker.builder(hf).handle(queue, String.class, job -> job.data()).build().start();
-    assertNull(call("x"));
-  }
-
-  @Test
   void valuesOfFuturesTakeTheirPlaces() {
     List<Object> shared = List.of(completedFuture(7));
     worker(job -> List.of(

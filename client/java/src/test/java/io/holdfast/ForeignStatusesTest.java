@@ -132,32 +132,24 @@ class ForeignStatusesTest extends WithJobsHandler {
   }
 
   @Test
-  void unknownMethodIsBelievedOnlyAfterNodeInfoAndRepeat() {
+  void missingRouteIsRetriedForTheCheckAndTheCall() {
+    long id = hf.enqueue(queue, "a").id();
+    proxy.fault = (method, number) -> number > 3 ? null : Status.UNIMPLEMENTED;
     try (Client client = behindProxy(PATIENCE)) {
-      proxy.fault = (method, number) ->
-          method.equals("GetNodeInfo") && number > 2 ? null : Status.UNIMPLEMENTED;
-      expectReason("SERVER_TOO_OLD", () -> client.enqueue(queue, NewJob.of(1).group("g")));
-      assertTrue(proxy.calls("WaitForJob") >= 4);
-      int next = proxy.calls("WaitForJob") + 1;
-      proxy.fault = (method, number) -> number == next ? Status.UNIMPLEMENTED : null;
-      client.enqueue(queue, NewJob.of(1).group("g"));
-      assertEquals(1, counts().getReady());
+      assertEquals(List.of(), client.listSteps(id));
+      assertEquals(List.of(4, 4), List.of(proxy.calls("GetNodeInfo"), proxy.calls("ListSteps")));
     }
   }
 
   @Test
-  void harmfulCallIsNotRepeatedToConfirmAnUnknownMethod() {
-    Status badToken = FaultyProxy.ofNode(Status.UNAUTHENTICATED, "NOT_AUTHENTICATED");
+  void harmfulCallIsRepeatedOnlyAfterAFailedCheck() {
+    proxy.fault = (method, number) ->
+        method.equals("GetNodeInfo") && number > 1 ? null : Status.UNIMPLEMENTED;
     try (Client client = behindProxy(PATIENCE)) {
-      int sent = 0;
-      for (Status info : new Status[] {null, badToken, OUTAGE}) {
-        proxy.fault =
-            (method, number) -> method.equals("GetNodeInfo") ? info : Status.UNIMPLEMENTED;
-        var error = expectReason("OUTCOME_UNKNOWN", () -> Futures.await(client.calls.call(
-            PushGrpc.getRotatePushSecretMethod(), RotatePushSecretRequest.getDefaultInstance())));
-        assertEquals(info != OUTAGE, error.code() == Status.Code.UNIMPLEMENTED);
-        assertEquals(++sent, proxy.calls("RotatePushSecret"));
-      }
+      assertFalse(expectReason("OUTCOME_UNKNOWN", () -> client.call(
+          PushGrpc.getRotatePushSecretMethod(), RotatePushSecretRequest.getDefaultInstance()))
+          .outcomeKnown());
+      assertEquals(1, proxy.calls("RotatePushSecret"));
     }
   }
 
@@ -213,7 +205,8 @@ class ForeignStatusesTest extends WithJobsHandler {
   @Test
   void callNamesThemBrieflyEvenIfItsLastAttemptTimesOut() {
     try (Client client = behindProxy(Duration.ofSeconds(2))) {
-      Futures.await(client.calls.nodes.pick("").probe("", PATIENCE)); // Connects.
+      Futures.await(
+          ServerCheck.require(client.calls.nodes.pick(""), ServerCheck.OLDEST_LEVEL, PATIENCE));
       proxy.fault = (method, number) -> number > 1 ? FaultyProxy.HANG
           : Status.INVALID_ARGUMENT.withDescription("\u001b\n<p>".repeat(200));
       var error = expectReason("OUTCOME_UNKNOWN", () -> client.enqueue(queue, 1));

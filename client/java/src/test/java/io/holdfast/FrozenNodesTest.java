@@ -55,6 +55,7 @@ class FrozenNodesTest extends WithNode {
 
   @Test
   void secondCopyOvertakesASilentEnqueueAndCancelsIt() {
+    checkBothNodes();
     first.fault = (method, number) -> FaultyProxy.HANG;
     second.fault = (method, number) -> number <= 2 ? OUTAGE : null;
     Futures.await(enqueue(ENDLESS));
@@ -65,7 +66,34 @@ class FrozenNodesTest extends WithNode {
   }
 
   @Test
+  void secondCopiesOvertakeSilentChecksAndCancelThem() {
+    first.fault = (method, number) -> FaultyProxy.HANG;
+    List.of(enqueue(ENDLESS), enqueue(ENDLESS)).forEach(Futures::await);
+    await(() -> first.cancelled.get() == first.calls("GetNodeInfo"));
+    assertEquals(0, first.calls("Enqueue"));
+    assertEquals(2, counts().getTotalEnqueued());
+  }
+
+  @Test
+  void failureAfterOnlySilentChecksHasAKnownOutcome() {
+    first.fault = (method, number) -> FaultyProxy.HANG;
+    second.fault = first.fault;
+    var limits = new Calls.Limits(Duration.ofSeconds(1), Duration.ofSeconds(1), 0);
+    assertTrue(
+        expectReason("NODE_UNAVAILABLE", () -> Futures.await(enqueue(limits))).outcomeKnown());
+  }
+
+  @Test
+  void workerLeavesANodeThatIsFrozenFromTheStart() {
+    client.calls.pace.timedOut(Duration.ofMinutes(1)); // Keeps the probe's timeout out of the way.
+    first.fault = (method, number) -> FaultyProxy.HANG;
+    start(builder());
+    assertEquals(List.of(0, 1), List.of(first.calls("Work"), second.calls("Work")));
+  }
+
+  @Test
   void twoCopiesAddOneJob() {
+    checkBothNodes();
     var secondIsDone = new CountDownLatch(1);
     first.rewrite = response -> {
       await(() -> secondIsDone.getCount() == 0);
@@ -80,6 +108,7 @@ class FrozenNodesTest extends WithNode {
 
   @Test
   void refusalOfOneCopyDoesNotDecide() {
+    checkBothNodes();
     Status refusal = FaultyProxy.ofNode(Status.PERMISSION_DENIED, "NOT_PERMITTED");
     second.fault = (method, number) -> refusal;
     first.rewrite = response -> {
@@ -93,6 +122,7 @@ class FrozenNodesTest extends WithNode {
 
   @Test
   void failureAfterASilentCopyHasAnUnknownOutcome() {
+    checkBothNodes();
     first.fault = (method, number) -> FaultyProxy.HANG;
     second.fault = (method, number) -> OUTAGE;
     var limits = new Calls.Limits(Duration.ofSeconds(2), Duration.ofSeconds(2), 0);
@@ -139,6 +169,15 @@ class FrozenNodesTest extends WithNode {
     first.fault = (method, number) -> FaultyProxy.HANG;
     await(() -> !errors.isEmpty());
     assertEquals(Status.Code.DEADLINE_EXCEEDED, errors.get(0).code());
+  }
+
+  private void checkBothNodes() {
+    Node one = client.calls.nodes.pick("");
+    for (Node each : List.of(one, client.calls.nodes.after(one))) {
+      Futures.await(ServerCheck.require(each, ServerCheck.OLDEST_LEVEL, PATIENCE));
+    }
+    first.requests.clear();
+    second.requests.clear();
   }
 
   private String inUse() {

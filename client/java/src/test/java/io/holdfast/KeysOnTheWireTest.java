@@ -10,13 +10,7 @@ import com.google.protobuf.Any;
 import com.google.protobuf.Timestamp;
 import com.google.rpc.BadRequest;
 import com.google.rpc.ErrorInfo;
-import holdfast.push.v1.PushGrpc;
-import io.grpc.Metadata;
 import io.grpc.Server;
-import io.grpc.ServerBuilder;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.StreamObserver;
@@ -26,8 +20,6 @@ import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobEnd;
 import io.holdfast.v1.JobOutcome;
 import io.holdfast.v1.JobResult;
-import io.holdfast.v1.PeekRequest;
-import io.holdfast.v1.PeekResponse;
 import io.holdfast.v1.ReserveRequest;
 import io.holdfast.v1.ReserveResponse;
 import io.holdfast.v1.WaitForJobRequest;
@@ -41,7 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A scripted node gives the responses of a failover and of version 0.2.0, in an exact order. */
+/** A scripted node gives the responses of a failover, in an exact order. */
 class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
   private final Queue<Object> script = new ConcurrentLinkedQueue<>();
   private final List<String> requests = new CopyOnWriteArrayList<>();
@@ -50,9 +42,7 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
 
   @BeforeEach
   void start() throws IOException {
-    var push = new PushGrpc.PushImplBase() {};
-    server = ServerBuilder.forPort(0).addService(this).addService(push)
-        .intercept(new UnknownMethods()).build().start();
+    server = StubNode.serve(this);
     hf = Client.builder("127.0.0.1:" + server.getPort()).timeout(PATIENCE).build();
   }
 
@@ -108,20 +98,6 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
     assertEquals(List.of(0, 0, 2), requests.stream().map(requests::indexOf).toList());
   }
 
-  @Test
-  void oldNodeIsNamedAsTheCause() {
-    List.of("target", "job_id", "job_ids", "key.queue", "job_id")
-        .forEach(field -> script.add(error(Status.Code.INVALID_ARGUMENT, "INVALID_FIELD", field)));
-    expectReason("SERVER_TOO_OLD", () -> hf.getJobByKey("q", "k", String.class));
-    expectReason("SERVER_TOO_OLD", this::await);
-    expectReason("SERVER_TOO_OLD", () -> hf.cancelJobByKey("q", "k"));
-    expectReason("INVALID_FIELD", () -> hf.cancelJobByKey("no name", "k"));
-    expectReason("INVALID_FIELD", () -> Futures.await(hf.result(0, String.class, PATIENCE)));
-    expectReason("SERVER_TOO_OLD", () -> hf.pauseGroup("q", "g"));
-    expectReason("SERVER_TOO_OLD", () -> hf.subscribe("topic", Subscription.queue("q")));
-    expectReason("SERVER_TOO_OLD", () -> hf.unsubscribe("topic", "q"));
-  }
-
   @Override
   public void waitForJob(WaitForJobRequest request, StreamObserver<WaitForJobResponse> response) {
     boolean waits = !Times.fromProto(request.getWait()).isZero();
@@ -142,11 +118,6 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
     respond(response, ReserveResponse.class);
   }
 
-  @Override
-  public void peek(PeekRequest request, StreamObserver<PeekResponse> response) {
-    respond(response, PeekResponse.class);
-  }
-
   private <R> void respond(StreamObserver<R> response, Class<R> type) {
     Object next = script.remove();
     if (next instanceof RuntimeException error) {
@@ -165,20 +136,6 @@ class KeysOnTheWireTest extends HoldfastGrpc.HoldfastImplBase {
 
   private void await() {
     Futures.await(hf.resultByKey("q", "k", String.class, PATIENCE));
-  }
-
-  /** Rejects the methods that the script lacks in the words of a node. */
-  private static final class UnknownMethods implements ServerInterceptor {
-    @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-      if (!call.getMethodDescriptor().getBareMethodName().matches("UpdateGroup|.*Subscriber")) {
-        return next.startCall(call, headers);
-      }
-      call.close(
-          Status.UNIMPLEMENTED.withDescription("This node has no such method."), new Metadata());
-      return new ServerCall.Listener<>() {};
-    }
   }
 
   private static WaitForJobResponse job(long id, JobEnd.Builder end) {

@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
 import io.grpc.Server;
-import io.grpc.ServerBuilder;
 import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.StreamObserver;
@@ -77,7 +76,7 @@ class OutagesTest extends WithNode {
 
   @Test
   void errorNamesTheStoppedShardAndTheWholeWait() throws IOException {
-    Server server = ServerBuilder.forPort(0).addService(new StoppedShard()).build().start();
+    Server server = StubNode.serve(new StoppedShard());
     String endpoints = deadAddress() + ",127.0.0.1:" + server.getPort() + "," + deadAddress();
     try (var client = Client.builder(endpoints).timeout(SHORT.multipliedBy(2)).build()) {
       var first = client.enqueueAsync(queue, 1);

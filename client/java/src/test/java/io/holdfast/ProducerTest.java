@@ -5,32 +5,20 @@ import static io.holdfast.WithNode.await;
 import static io.holdfast.WithNode.expectReason;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.google.protobuf.FieldMask;
-import holdfast.push.v1.PushGrpc;
-import holdfast.push.v1.PushSettings;
-import holdfast.push.v1.UpdatePushRequest;
 import io.grpc.Server;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
-import io.holdfast.v1.AdminGrpc;
 import io.holdfast.v1.EnqueuePendingRequest;
 import io.holdfast.v1.EnqueuePendingResponse;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.EnqueueResponse;
-import io.holdfast.v1.GetNodeInfoRequest;
 import io.holdfast.v1.HoldfastGrpc;
-import io.holdfast.v1.JobFilter;
-import io.holdfast.v1.ListJobsRequest;
-import io.holdfast.v1.NodeInfo;
 import io.holdfast.v1.SettlePendingRequest;
 import io.holdfast.v1.SettlePendingResponse;
 import io.holdfast.v1.WaitForJobRequest;
 import io.holdfast.v1.WaitForJobResponse;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -47,15 +35,12 @@ import org.junit.jupiter.api.Timeout;
 /** Enqueues at two scripted nodes, for orders of events that real ones cannot be told to have. */
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ProducerTest {
-  private static final NewJob GROUPED = NewJob.of(1).group("g");
   private static final Status REJECTED = // With another text, it would count as a proxy's.
       Status.INVALID_ARGUMENT.withDescription("The request is malformed, says the test.");
 
   private final List<Server> servers = new ArrayList<>();
   private final AtomicInteger added = new AtomicInteger();
   private final Queue<Status> lostAnswers = new ConcurrentLinkedQueue<>();
-  private final AtomicInteger goodWaits = new AtomicInteger();
-  private volatile Status otherWaits = Status.UNIMPLEMENTED;
   private volatile CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
   private Client hf;
 
@@ -63,9 +48,7 @@ class ProducerTest {
   void start() throws IOException {
     var endpoints = new StringBuilder();
     for (int i = 0; i < 2; i++) {
-      var builder = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0));
-      builder.addService(new ScriptedNode()).addService(new ReleasedAdmin());
-      servers.add(builder.build().start());
+      servers.add(StubNode.serve(new ScriptedNode()));
       endpoints.append(" 127.0.0.1:").append(servers.get(i).getPort());
     }
     hf = Client.builder(endpoints.toString()).timeout(PATIENCE).build();
@@ -80,64 +63,16 @@ class ProducerTest {
   }
 
   @Test
-  void oldServerGetsOnlyTheJobsThatItUnderstands() {
-    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(1, GROUPED, 2)));
-    assertTrue(error.outcomeKnown());
-    assertEquals(2, added.get());
-  }
-
-  @Test
-  void oldServerGetsNoTypedAttributesOrConditions() {
-    NewJob typed = NewJob.of(1).typedAttribute("n", "Binary", new byte[1]);
-    expectReason("SERVER_TOO_OLD", () -> hf.enqueue("q", typed));
-    var request = EnqueueRequest.newBuilder().setQueue("q").setMustExist(true).build();
-    expectReason("SERVER_TOO_OLD", () -> hf.call(HoldfastGrpc.getEnqueueMethod(), request));
-    assertEquals(0, added.get());
-  }
-
-  @Test
-  void serverWithBatchesButNoStrictOnesGetsNoNewerOption() {
-    goodWaits.set(10);
-    hf.batch("q", "loose").add(1);
-    expectReason("SERVER_TOO_OLD", () -> hf.batch("q", "strict").strict().add(1));
-    assertEquals(1, added.get());
-    var list = ListJobsRequest.newBuilder().setFilter(JobFilter.newBuilder().setBatch("b")).build();
-    expectReason("SERVER_TOO_OLD", () -> hf.call(HoldfastGrpc.getListJobsMethod(), list));
-  }
-
-  @Test
-  void oldServerGetsNoNewerPushSetting() {
-    var statuses = PushSettings.newBuilder().addNoRetryStatuses(410);
-    var method = PushGrpc.getUpdatePushMethod();
-    for (var request : List.of(
-        UpdatePushRequest.newBuilder().setSettings(statuses),
-        UpdatePushRequest.newBuilder().putSubscriberSecrets("a", "whsec_"),
-        UpdatePushRequest.newBuilder().setUpdateMask(FieldMask.newBuilder().addPaths("ironmq")))) {
-      expectReason("SERVER_TOO_OLD", () -> hf.call(method, request.build()));
-    }
-    assertEquals(0, NewFields.levelIn(UpdatePushRequest.newBuilder().setQueue("q").build(), 0));
-  }
-
-  @Test
-  void failoverToOldServerDoublesNothing() {
-    goodWaits.set(1);
-    lostAnswers.add(Status.UNAVAILABLE);
-    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(1, GROUPED)));
-    assertEquals(2, added.get());
-    assertFalse(error.outcomeKnown());
-  }
-
-  @Test
   void bulkOutcomeIsUnknownIfAnyItemsIs() {
+    lostAnswers.add(FaultyProxy.ofNode(Status.PERMISSION_DENIED, "NOT_PERMITTED"));
     lostAnswers.add(Status.RESOURCE_EXHAUSTED.withDescription("The node is overloaded."));
-    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(GROUPED, 1)));
+    var error = // It takes two messages.
+        expectReason("NOT_PERMITTED", () -> hf.enqueueAll("q", Collections.nCopies(1001, 1)));
     assertFalse(error.outcomeKnown());
   }
 
   @Test
   void outageAfterTheEnqueueDoesNotInviteRepeats() {
-    goodWaits.set(1);
-    otherWaits = Status.UNAVAILABLE;
     expectReason("WAIT_TIMEOUT", () -> hf.enqueueAndWait("q", 1, String.class, Duration.ZERO));
   }
 
@@ -231,14 +166,6 @@ class ProducerTest {
     gate.complete(null);
   }
 
-  private static final class ReleasedAdmin extends AdminGrpc.AdminImplBase {
-    @Override
-    public void getNodeInfo(GetNodeInfoRequest request, StreamObserver<NodeInfo> response) {
-      response.onNext(NodeInfo.newBuilder().setVersion("0.2.10").build());
-      response.onCompleted();
-    }
-  }
-
   private final class ScriptedNode extends HoldfastGrpc.HoldfastImplBase {
     @Override
     public void enqueue(EnqueueRequest request, StreamObserver<EnqueueResponse> answer) {
@@ -267,8 +194,7 @@ class ProducerTest {
 
     @Override
     public void waitForJob(WaitForJobRequest request, StreamObserver<WaitForJobResponse> answer) {
-      Status error = goodWaits.getAndDecrement() > 0 ? null : otherWaits;
-      reply(answer, WaitForJobResponse.getDefaultInstance(), error);
+      answer.onError(Status.UNAVAILABLE.asException());
     }
 
     private <R> void reply(StreamObserver<R> answer, R response, Status error) {
@@ -276,7 +202,7 @@ class ProducerTest {
         answer.onNext(response);
         answer.onCompleted();
       } else {
-        answer.onError(error.asException());
+        answer.onError(error.getCause() == null ? error.asException() : error.getCause());
       }
     }
   }

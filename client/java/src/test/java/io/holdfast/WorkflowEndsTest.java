@@ -66,20 +66,6 @@ class WorkflowEndsTest extends WithWorkflow {
   }
 
   @Test
-  void workerCarriesAndReportsMessagesItselfBelowLevelNine() {
-    List.of("a", "b", "c").forEach(item -> hf.send(JobMessage.of("item", item).to(root)));
-    try (var log = new Log()) {
-      drain(job -> {
-        job.message = job.message.toBuilder().clearAllowsUnreadRows().build();
-        String item = job.receive("item", String.class).result();
-        return item.equals("a") ? job.restart("again") : item;
-      });
-      assertEquals(1, log.with("has left 1 messages").size());
-    }
-    assertEquals("b", result());
-  }
-
-  @Test
   void sendThatEachReplayRepeatsIsLogged() {
     long inbox = hf.enqueue("inbox", "").id();
     ReturningHandler<String> handler = job -> {

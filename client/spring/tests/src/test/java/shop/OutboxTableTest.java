@@ -4,16 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.grpc.Server;
-import io.grpc.ServerCall;
-import io.grpc.ServerServiceDefinition;
-import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.holdfast.Outbox;
 import io.holdfast.spring.HoldfastTemplate;
-import io.holdfast.v1.HoldfastGrpc;
-import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
@@ -131,28 +123,6 @@ class OutboxTableTest extends NodeCase {
         }));
     var counts = node.client().getQueue("aborted").getCounts();
     assertThat(List.of(counts.getReady(), counts.getPending())).containsOnly(0L);
-  }
-
-  @Test
-  void otherDatabaseIsAnErrorWithAnOldNode(CapturedOutput log) throws IOException {
-    var service = ServerServiceDefinition.builder(HoldfastGrpc.SERVICE_NAME)
-        .addMethod(HoldfastGrpc.getEnqueuePendingMethod(), (call, headers) -> {
-          call.close(
-              Status.UNIMPLEMENTED.withDescription("This node has no such method."), headers);
-          return new ServerCall.Listener<>() {};
-        });
-    Server old = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0))
-        .addService(service.build()).build().start();
-    source = new DriverManagerDataSource("jdbc:h2:mem:production");
-    try {
-      withDatabase("holdfast.endpoint=127.0.0.1:" + old.getPort()).run(context ->
-          new TransactionTemplate(new JdbcTransactionManager(source)).executeWithoutResult(usable ->
-              assertThatThrownBy(() -> context.getBean(HoldfastTemplate.class).enqueue("mail", ""))
-                  .hasMessageContaining("requires PostgreSQL, but this database is H2")));
-    } finally {
-      old.shutdownNow();
-    }
-    assertThat(log).contains("[pending_unsupported]");
   }
 
   @Test

@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
-import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -45,10 +44,7 @@ public class HoldfastTemplate {
    * Adds a job, with the thread's transaction if there is one. It returns no id, because the job
    * may get that only after the commit.
    *
-   * @throws IllegalArgumentException if the job is invalid, or below feature level 8 if the
-   *     database is not PostgreSQL
-   * @throws IllegalTransactionStateException below level 8, if the transaction does not use the
-   *     DataSource
+   * @throws IllegalArgumentException if the job is invalid
    * @throws org.springframework.dao.DataAccessException if the row cannot be written
    * @throws io.holdfast.HoldfastException if the call fails. A transaction is then rollback-only
    * @throws IllegalStateException for a pending job, once the application has shut down
@@ -81,15 +77,10 @@ public class HoldfastTemplate {
     Connection connection = HAS_JDBC && source != null ? JdbcTransactions.connection(source) : null;
     boolean hasOutbox = connection != null && table.serves(connection);
     observations.enqueue(queue, hasOutbox, () -> {
-      if (open && !hasOutbox && TransactionJobs.add(gate, pending)) {
-        return null;
+      if (open && !hasOutbox) {
+        TransactionJobs.add(gate, pending);
       } else if (connection != null) {
         write(connection, direct, insert);
-      } else if (open) {
-        throw new IllegalTransactionStateException("could not enqueue in this transaction, because "
-            + (source == null ? "the application has no single or @Primary DataSource"
-                : "it is no JDBC or JPA transaction on the application's primary DataSource")
-            + "; upgrade the cluster to feature level 8, or call enqueueNow to bypass it");
       } else {
         direct.run();
       }

@@ -1,6 +1,5 @@
 package io.holdfast.spring;
 
-import io.grpc.Status;
 import io.holdfast.HoldfastException;
 import io.holdfast.PendingJob;
 import java.sql.SQLException;
@@ -34,8 +33,8 @@ final class TransactionJobs implements TransactionSynchronization {
     this.gate = gate;
   }
 
-  /** Enqueues in the thread's transaction. Returns false if the cluster is too old for that. */
-  static boolean add(ShutdownGate gate, Supplier<List<PendingJob>> enqueue) {
+  /** Enqueues in the thread's transaction. */
+  static void add(ShutdownGate gate, Supplier<List<PendingJob>> enqueue) {
     TransactionJobs own = current().orElseGet(() -> new TransactionJobs(gate));
     TransactionSynchronizationManager.registerSynchronization(own); // Spring keeps a set.
     try {
@@ -46,9 +45,6 @@ final class TransactionJobs implements TransactionSynchronization {
     try {
       own.track(enqueue.get());
     } catch (HoldfastException error) {
-      if (error.code() == Status.Code.UNIMPLEMENTED) {
-        return false;
-      }
       throw own.forbidCommit(error);
     } finally {
       own.gate.endCall();
@@ -56,7 +52,6 @@ final class TransactionJobs implements TransactionSynchronization {
     if (HoldfastTemplate.HAS_JDBC && JdbcTransactions.hasHiddenSavepoint()) {
       LOG.warn("a rollback to a savepoint will not cancel this job; upgrade to Spring Boot 3.4");
     }
-    return true;
   }
 
   /** Returns how many jobs wait for the thread's transaction. */
