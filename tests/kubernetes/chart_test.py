@@ -134,11 +134,8 @@ class ChartTest(unittest.TestCase):
         self.assertNotRegex(str(render(values)), "pre-upgrade|'kubernetes'")
         self.assertIn("pre-upgrade", str(render(values | {"resize": {"hook": "always"}})))
 
-    def test_values_that_pin_a_released_image_run_no_newer_command(self):
-        values = {"image": {"tag": "0.2.0"}, "sqs": {"enabled": True}}
-        self.assertNotRegex(str(render(values)), r"'kubernetes'|\[::\]")
-        for change in ({"guard": {"enabled": True}}, {"image": {"tag": "0.3.0"}}):
-            self.assertIn("'pre-stop'", str(render(values | change)))
+    def test_guards_are_on_with_the_default_of_the_last_release(self):
+        self.assertIn("'pre-stop'", str(render({"guard": {"enabled": "auto"}})))
 
     def test_hook_has_the_container_that_extra_env_can_name(self):
         (hook,) = (pod for pod in pod_templates(render({})) if "check-settings" in str(pod))
@@ -169,7 +166,6 @@ class ChartTest(unittest.TestCase):
         (folder / "app.token").unlink()
         (folder / "admin.token").write_text("x" * 48)
         self.assertIn("replaced: admin, app.", run(HOLDFAST, *arguments, codes=[1]).stderr)
-        self.assertNotIn("check-tokens", str(render({"image": {"tag": "0.3.0"}})))
 
     def test_job_that_admits_pods_rejects_warnings(self) -> None:
         (container,) = (container for pod in pod_templates(render({}))
@@ -240,7 +236,6 @@ class ChartTest(unittest.TestCase):
             "settings.push-proxy=http://me:secret@proxy:3128": "push.proxySecret",
             "auth.existingSecret=mine,auth.tokens.a={monitor}": "no effect",
             "backup.keySecret=hfbk1:AAAA": "not the key",
-            "backup.keySecret=keys,image.tag=0.2.0": "cannot encrypt",
             "recover.node=4,recover.args={--unsafe}": "second cluster",
             "restore.file=a,recover.node=1": "either",
             f"fullnameOverride={'a' * 41}": "at most 40",

@@ -24,9 +24,8 @@ settings: {}
 readyDelaySeconds: 30
 
 guard:
-  # A pod stops only when no quorum needs it, and a hook checks each upgrade first. This needs an
-  # image with the command holdfast kubernetes. auto: on, unless image.tag is 0.1.0 or 0.2.0.
-  enabled: auto
+  # A pod stops only when no quorum needs it, and a hook checks each upgrade first.
+  enabled: true
   # After this long, a deleted pod stops even if a quorum needs it.
   maxWaitSeconds: 2592000
 

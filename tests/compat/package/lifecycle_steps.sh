@@ -45,17 +45,13 @@ step 'for _ in {1..60}; do compgen -G "/var/backups/holdfast/*.hfb" && break; sl
 step 'holdfast backup verify /var/backups/holdfast/*.hfb --backup-key-file /etc/holdfast/backup.key'
 step '! holdfast backup verify /var/backups/holdfast/*.hfb'
 
-echo "# The unit starts a binary that, like 0.1.0, knows no later flag and does not notify systemd"
-mv /usr/bin/holdfast /usr/bin/holdfast.real
-cat >/usr/bin/holdfast <<'EOF'
-#!/bin/sh
-[ "$*" != version ] || exec echo holdfast 0.1.0
-[ "$*" = "serve --config /etc/holdfast/holdfast.conf" ] || exit 2
-exec env -i /usr/bin/holdfast.real "$@"
-EOF
-chmod +x /usr/bin/holdfast
-step 'timeout 60 systemctl restart holdfast && holdfast.real health --wait 1m'
-mv /usr/bin/holdfast.real /usr/bin/holdfast
+echo "# An upgrade leaves the node running if the check says that all nodes must stop first"
+before=$(property MainPID)
+mkdir /srv/bin
+printf '#!/bin/sh\necho "Or stop all nodes" >&2\nexit 2\n' >/srv/bin/holdfast
+chmod +x /srv/bin/holdfast
+step 'PATH=/srv/bin:$PATH dpkg --install holdfast_1.1_*.deb 2>&1 | grep "stop all nodes"'
+step "test $(property MainPID) = $before"
 
 echo "# Without its disk, the node does not start"
 step 'systemctl stop holdfast && mv /var/lib/holdfast /srv/disk'

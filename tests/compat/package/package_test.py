@@ -66,7 +66,7 @@ class PackageTest(unittest.TestCase):
         self.assertEqual(output("dpkg-deb", "--field", self.deb, "Depends"),
                          f"{glibc}ca-certificates, passwd\n")
 
-    def test_unit_and_settings_use_only_what_the_first_release_knows(self):
+    def test_unit_takes_its_settings_from_the_file_and_the_environment(self):
         unit = (self.root / "usr/lib/systemd/system/holdfast.service").read_text()
         self.assertRegex(unit, r'/holdfast" serve --config \S+\n')
         settings = (self.root / "etc/holdfast/holdfast.conf").read_text()

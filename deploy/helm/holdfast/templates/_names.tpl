@@ -71,15 +71,9 @@ helm.sh/chart: {{ (first .).Chart.Name }}-{{ (first .).Chart.Version | replace "
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "holdfast.name" .) | dig "spec" "replicas" 0 }}
 {{- end }}
 
-{{/* Not empty if the tag names a release that lacks the command holdfast kubernetes. */}}
-{{- define "holdfast.hasOldImage" -}}
-{{ if regexMatch "^v?0[.][12][.]0($|@)" (.Values.image.tag | default "") }}yes{{ end }}
-{{- end }}
-
 {{/* Not empty if the guards are on. With --reuse-values, guard.enabled may be missing. */}}
 {{- define "holdfast.guarded" -}}
-{{- $wanted := toString (.Values.guard).enabled -}}
-{{ if or (eq $wanted "true") (not (or (eq $wanted "false") (include "holdfast.hasOldImage" .))) }}yes{{ end }}
+{{ if ne (toString (.Values.guard).enabled) "false" }}yes{{ end }}
 {{- end }}
 
 {{/* Not empty if hooks must ask the API server, because lookup cannot, as under Argo CD. */}}

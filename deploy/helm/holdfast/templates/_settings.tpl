@@ -13,22 +13,20 @@
 {{- range .Values.extraEnv }}
 {{- if hasPrefix "HOLDFAST_" .name }}{{ $own = append $own (lower .name) }}{{ end }}
 {{- end }}
-{{- $old := include "holdfast.hasOldImage" . }}
 {{- if .Values.tls.enabled }}
 - --tls-dir=/etc/holdfast/tls
 - --tls-mode={{ .Values.tls.mode }}
-{{- else if not (or $old (regexMatch "tls|config" (join " " $own))) }}
+{{- else if not (regexMatch "tls|config" (join " " $own)) }}
 - --tls-mode=off
 {{- end }}
 {{- if .Values.auth.enabled }}
 - --auth={{ .Values.auth.mode }}
 - --tokens-dir=/etc/holdfast/tokens
-{{- else if not (or $old (regexMatch "holdfast_auth|config" (join " " $own))) }}
+{{- else if not (regexMatch "holdfast_auth|config" (join " " $own)) }}
 - --auth=optional
 {{- end }}
 {{- if (.Values.sqs).enabled }}
-{{- /* An old image cannot listen on [::] if the kernel has no IPv6. */}}
-- "--listen-sqs={{ if include "holdfast.hasOldImage" . }}0.0.0.0{{ else }}[::]{{ end }}:9324"
+- "--listen-sqs=[::]:9324"
 {{- end }}
 {{- if (.Values.sqs).keySecret }}
 - --sqs-key-file=/etc/holdfast/sqs/sqs.key

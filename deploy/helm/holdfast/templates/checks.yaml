@@ -31,9 +31,6 @@ live objects has a twin in cli/kubernetes/release_check.cc, for tools that have 
 {{- if contains "hfbk1:" (.Values.backup.keySecret | default "") }}
   {{- fail "backup.keySecret is the name of a Secret, not the key: put the key into a Secret as backup.key" }}
 {{- end }}
-{{- if and .Values.backup.keySecret (include "holdfast.hasOldImage" .) }}
-  {{- fail "this image cannot encrypt or decrypt backups: raise image.tag, or remove backup.keySecret" }}
-{{- end }}
 {{- if and .Values.restore.file (int .Values.recover.node) }}
   {{- fail "set either restore.file or recover.node" }}
 {{- end }}

@@ -18,7 +18,7 @@ data:
   {{- range $token, $permissions := .Values.auth.tokens }}
   {{ $token }}.allow: {{ join "," $permissions | b64enc | quote }}
   {{- end }}
-{{- if and (include "holdfast.guarded" .) (not (regexMatch "^v?0[.]3[.]0($|@)" (.Values.image.tag | default ""))) }}
+{{- if include "holdfast.guarded" . }}
 ---
 # A rollback to this revision restores the Secret above. This hook fails if that revives a token.
 apiVersion: batch/v1
