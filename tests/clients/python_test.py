@@ -33,7 +33,7 @@ WITHOUT_NODE = ("parsing", "fake", "channel", "codecs", "request_slots", "pickle
                 "declared", "round_trips", "rules")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "flow", "hosts", "processes", "pages", "survival",
-             "foreign", "slow",
+             "foreign", "slow", "server_level",
              "values", "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
              "many_jobs", "spread", "attributes", "endings", "clock", "log", "keys", "overrides",
              "topics", "durable", "slots", "tasks", "environment", "worker_warnings", "warnings",

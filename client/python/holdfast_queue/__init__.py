@@ -26,7 +26,7 @@ from ._job._failures import FailureRecord
 from ._job._follow_ups import FollowUp
 from ._job._job import Job
 from ._job._job_info import JobInfo
-from ._job._outcomes import Bury, Retry, Return, Skip, Snooze, Suspended
+from ._job._outcomes import Bury, Retry, Skip, Snooze, Suspended
 from ._job._progress import Progress
 from ._job._step_rows import ChildFailed, ReceiveTimeout, StepFailed, StepInfo
 from ._job._tracing import trace_jobs
@@ -120,7 +120,6 @@ __all__ = [
     "ResultLost",
     "Retry",
     "RetryPolicy",
-    "Return",
     "ScheduleInfo",
     "Skip",
     "Snooze",

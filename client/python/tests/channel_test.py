@@ -102,6 +102,16 @@ class Enqueues(grpc.GenericRpcHandler):
             yield messages.EnqueueStreamResponse(acknowledgements=[answer])
 
 
+class Version(grpc.GenericRpcHandler):
+    """Responds to GetNodeInfo, and leaves the other calls to the next handler."""
+
+    def service(self, details: Any) -> Any:
+        if not details.method.endswith("/GetNodeInfo"):
+            return None
+        info = messages.NodeInfo(version="0.5.0").SerializeToString()
+        return grpc.unary_unary_rpc_method_handler(lambda request, context: info)
+
+
 def make_certificate() -> tuple[bytes, bytes]:
     """Returns the key and the certificate."""
     with tempfile.TemporaryDirectory() as name:
@@ -114,7 +124,7 @@ def make_certificate() -> tuple[bytes, bytes]:
 def serve(test: unittest.TestCase, handler: Any, pair: Any = None, client_ca: Any = None) -> str:
     """Returns the endpoint. pair: a key and a certificate for TLS."""
     server = grpc.server(futures.ThreadPoolExecutor(8))
-    server.add_generic_rpc_handlers((handler,))
+    server.add_generic_rpc_handlers((Version(), handler))
     if pair is None:
         port = server.add_insecure_port("127.0.0.1:0")
     else:
@@ -198,7 +208,7 @@ class OutcomeTest(unittest.TestCase):
         self.assertEqual(self.outcome(hf), ("CALL_CANCELLED", True))
 
     def test_a_token_function_that_fails_does_not_deny_an_earlier_attempt(self) -> None:
-        hf = self.client(token=["only once"].pop)
+        hf = self.client(token=["for the call", "for the check"].pop)
         self.server.on_call = lambda context: context.abort(grpc.StatusCode.UNAVAILABLE, "")
         self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", False))
         self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", True))
@@ -353,9 +363,6 @@ class StreamTest(StreamCase):
             with self.subTest(name):
                 self.assertEqual(add(), 1)
                 hf.flush()
-        with self.assertRaises(HoldfastError) as caught:
-            hf.enqueue("q", 0, group="unknown to this server")
-        self.assertEqual(caught.exception.reason, "SERVER_TOO_OLD")
         self.assertEqual(self.server.streamed, [])
 
     def test_a_queue_asks_for_hints_again_with_a_call(self) -> None:

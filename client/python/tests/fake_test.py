@@ -14,7 +14,7 @@ from holdfast_queue import (
     Job,
     QueueFull,
     Retry,
-    Return,
+    Snooze,
     Unavailable,
     Worker,
 )
@@ -96,7 +96,7 @@ class FakeTest(unittest.TestCase):
     def test_outcomes(self) -> None:
         outcomes = {
             "retry": (Retry("later", delay=60), "delayed", 1),
-            "return": (Return(delay=60), "delayed", 0),
+            "return": (Snooze(delay=60), "delayed", 0),
             "bury": (Bury("no use"), "buried", 0),
         }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import gc
+import itertools
 import threading
 import weakref
 from concurrent.futures import ThreadPoolExecutor
@@ -38,24 +39,26 @@ REPLIES: dict[str, Reply | bytes] = {
 
 
 class ForeignTest(NodeTest):
-    def behind(self, reply: Reply | bytes | None) -> Impostor:
+    def behind(self, reply: Reply | bytes | None, *, is_checked: bool = True) -> Impostor:
+        """is_checked: the outage begins after the client has checked the node's level."""
         proxy = Impostor(reply, self.node.endpoint)
         self.addCleanup(proxy.close)
         self.hf = Client(proxy.endpoint, timeout=PATIENCE_S, on_event=self.events.append)
         self.addCleanup(self.hf.close)
+        self.hf._nodes.current.level.known = 9 if is_checked else 0
         return proxy
 
     def test_each_reply_is_retried_and_named(self) -> None:
-        for words, reply in REPLIES.items():
-            with self.subTest(words):
+        for (words, reply), is_checked in itertools.product(REPLIES.items(), (False, True)):
+            with self.subTest(words, is_checked=is_checked):
                 self.events = []
-                proxy = self.behind(reply)
+                proxy = self.behind(reply, is_checked=is_checked)
                 added = self.hf.submit(self.queue, 1)
                 error = wait_until(lambda: self.events)[0].error
                 self.assertIn(f"{proxy.endpoint} responded, but not as Holdfast", str(error))
                 self.assertIn(words, str(error))
                 self.assertLess(len(str(error)), 250)
-                self.assertEqual((error.code, error.outcome_known), ("UNAVAILABLE", False))
+                self.assertEqual((error.code, error.outcome_known), ("UNAVAILABLE", not is_checked))
                 proxy.reply = None
                 proxy.cut()
                 self.assertEqual(self.hf.get_job(added.result(PATIENCE_S)).data, 1)
@@ -63,7 +66,7 @@ class ForeignTest(NodeTest):
     def test_a_wrong_address_is_named_at_the_timeout_and_is_no_old_server(self) -> None:
         self.behind(bare(12))
         calls = (
-            lambda: self.hf.enqueue(self.queue, 1, group="needs a probe", timeout=3),
+            lambda: self.hf.enqueue(self.queue, 1, timeout=3),
             lambda: self.hf.call("ListSteps", job_id=1, timeout=3),
             lambda: self.hf.wait_for_job(1, timeout=3),
             lambda: asyncio.run(AsyncClient(self.hf).wait_for_job(1, timeout=3)),
@@ -77,23 +80,6 @@ class ForeignTest(NodeTest):
         with self.assertRaises(Unavailable) as caught:
             self.hf.call("GetNodeInfo", timeout=0.2)
         self.assertNotIn("not as Holdfast", str(caught.exception))
-
-    def test_a_node_that_responds_to_an_old_method_is_too_old(self) -> None:
-        def old_node(http: Any, stream: int) -> None:
-            if proxy.paths[-1] != "GetNodeInfo":
-                bare(12)(http, stream)
-                return
-            http.send_headers(stream, [(":status", "200"), ("content-type", "application/grpc")])
-            http.send_data(stream, bytes(5))
-            http.send_headers(stream, [("grpc-status", "0")], end_stream=True)
-
-        proxy = self.behind(old_node)
-        self.assertRaisesRegex(HoldfastError, "too old", self.hf.call, "ListSteps")
-        self.assertEqual(proxy.paths, ["ListSteps", "GetNodeInfo", "ListSteps"])
-        self.assertRaisesRegex(HoldfastError, "too old", self.hf.call, "DemoteMember")
-        self.assertEqual(proxy.paths.count("DemoteMember"), 1)  # It is not safe to repeat.
-        self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", self.hf.wait_for_job, 1)
-        self.assertRaises(Unavailable, self.hf.call, "GetQueue", timeout=0.5)
 
     def test_a_node_reports_an_unknown_method(self) -> None:
         path = "/holdfast.v1.Holdfast/OfALaterVersion"

@@ -17,7 +17,7 @@ from holdfast_queue import (
     RateLimit,
     Retry,
     RetryPolicy,
-    Return,
+    Snooze,
 )
 
 
@@ -226,7 +226,7 @@ class WorkerTest(NodeTest):
         for processes in (False, True):
             self.queue += "x"
             self.hf.enqueue_many(self.queue, [Item(0, group=name) for name in holds])
-            worker = self.work(lambda job: Return(hold_group=holds[job.group]), processes=processes)
+            worker = self.work(lambda job: Snooze(hold_group=holds[job.group]), processes=processes)
             wait_until(lambda worker=worker: worker.status().counts["returned"] == 3)
             worker.close()
             minutes = [

@@ -342,36 +342,6 @@ class ServerTest(Everywhere, NodeTest):
 
         self.assertEqual(asyncio.run(crowd()), {5})
 
-    def test_options_that_an_old_server_would_ignore_are_refused(self):
-        hf, queue, attempt = self.hf, self.queue, self.hf._calls._attempt
-
-        def old(node, method, *rest):
-            if method.name == "WaitForJob":
-                return HoldfastError("", code="UNIMPLEMENTED")
-            if method.name == "GetNodeInfo":
-                return method.response(version="0.1.0")
-            return attempt(node, method, *rest)
-
-        def refused(name, *call, **options):
-            error = self.refused("SERVER_TOO_OLD", *call, **options)
-            self.assertRegex(str(error), f"{name}.*nothing was done")
-
-        with mock.patch.object(hf._calls, "_attempt", old):
-            for name in ("group", "keep_finished", "max_delay"):
-                refused(name, hf.enqueue, queue, 0, **{name: "1h"})
-            refused("waits", hf.enqueue_and_wait, queue, 0)
-            refused("typed_attributes", hf.enqueue, queue, 0, typed_attributes={"n": ("t", "")})
-            refused("envelope", hf.call, "Enqueue", queue=queue, jobs=[{"envelope": {}}])
-            refused("must_exist", hf.call, "Enqueue", queue=queue, must_exist=True)
-            refused("expected_revision", hf.update_queue, queue, max_jobs=1, expected_revision=1)
-            refused("forget_dedup_keys", hf.purge_queue, queue, forget_dedup_keys=True)
-            refused("group", hf.put_schedule, queue, "s", 0, every="1h", group="a")
-            refused("group", list, hf.list_jobs(queue, "ready", group="a"))
-            refused("batch", list, hf.list_jobs(queue, "ready", batch="a"))
-            refused("group", hf.enqueue_many, queue, [1, Item(2, group="a"), 3])
-        hf.enqueue(queue, 4, group="a")
-        self.assertEqual(sorted(int(job.body) for job in hf.list_jobs(queue, "ready")), [1, 3, 4])
-
     def test_a_wait_survives_the_death_of_its_node(self):
         with Cluster(os.environ["HOLDFAST_BIN"]) as cluster, ThreadPoolExecutor() as pool:
             seen = []

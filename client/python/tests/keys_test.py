@@ -94,7 +94,7 @@ class KeysTest(NodeTest):
         self.assertEqual(caught.exception.job_id, job_id)
 
     def test_a_repeated_cancel_spares_a_later_job_with_the_key(self) -> None:
-        first, later, attempt = self.add(), [], self.hf._calls._attempt
+        first, later, attempt = self.add(), [], self.hf._calls.attempt
 
         def lose_first_response(node: Any, method: Any, *rest: Any) -> Any:
             response = attempt(node, method, *rest)
@@ -103,7 +103,7 @@ class KeysTest(NodeTest):
             later.append(self.add())
             return Unavailable("lost", code="UNAVAILABLE", retryable=True)
 
-        with mock.patch.object(self.hf._calls, "_attempt", lose_first_response):
+        with mock.patch.object(self.hf._calls, "attempt", lose_first_response):
             self.assertTrue(self.hf.cancel_job(**self.key))
         self.assertEqual(self.hf.get_job(first, with_finished=True).outcome, "cancelled")
         self.assertEqual([self.hf.get_job(**self.key).id], later)
@@ -133,25 +133,6 @@ class RejectionTest(NodeTest):
             self.assertRaisesRegex(TypeError, "both queue and dedup_key", call, dedup_key="a")
             self.assertRaisesRegex(TypeError, "either", call, 1, queue="q", dedup_key="a")
             self.assertRaisesRegex(ValueError, "empty", call, queue="q", dedup_key="")
-
-    def test_a_node_that_ignores_keys_is_too_old(self) -> None:
-        def without_key(stub: Any) -> Any:
-            def send(request: Any, *rest: Any, **options: Any) -> Any:
-                request.ClearField("key")
-                return stub(request, *rest, **options)
-
-            return send
-
-        def old(node: Any, *arguments: Any) -> Any:
-            stub = method(node, *arguments)
-            return mock.Mock(side_effect=without_key(stub), future=without_key(stub.future))
-
-        kind = type(self.hf._nodes.current)
-        method = kind.method
-        with mock.patch.object(kind, "method", old):
-            for call in (getattr(self.hf, name) for name in self.CALLS):
-                with self.assertRaisesRegex(HoldfastError, "dedup key.*SERVER_TOO_OLD"):
-                    call(queue="q", dedup_key="a")
 
     def test_the_fake_does_not_model_keys(self) -> None:
         for call in (getattr(FakeHoldfast(), name) for name in self.CALLS):

@@ -2,11 +2,10 @@
 
 import asyncio
 from collections import Counter
-from unittest import mock
 
 from node_case import NodeTest, main
 
-from holdfast_queue import AsyncClient, FakeHoldfast, HoldfastError, QueueFull, RateLimit
+from holdfast_queue import AsyncClient, FakeHoldfast, QueueFull, RateLimit
 
 
 class OverridesTest(NodeTest):
@@ -70,10 +69,7 @@ class RejectionTest(NodeTest):
         self.assertRaisesRegex(ValueError, "group is empty", self.hf.pause_group, "q", "")
         self.assertRaisesRegex(ValueError, "queue is empty", list, self.hf.list_groups(""))
 
-    def test_an_old_node_and_the_fake_say_so(self) -> None:
-        unknown = HoldfastError("", code="UNIMPLEMENTED")
-        with mock.patch.object(self.hf._calls, "_attempt", return_value=unknown):
-            self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", self.hf.pause_group, "q", "a")
+    def test_the_fake_says_that_it_lacks_them(self) -> None:
         fake = FakeHoldfast()
         self.assertRaisesRegex(ValueError, "does not model", fake.pause_group, "q", "a")
         groups = fake.list_groups("q", only_overridden=True)

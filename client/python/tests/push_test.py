@@ -192,31 +192,21 @@ class PushTest(NodeTest):
             "secret is empty": {"secret": ""},
             "no_retry_statuses must be a list": {"no_retry_statuses": 410},
             "ironmq must be an IronMqQueue": {"ironmq": True},
-            "needs secret_per_subscriber": {"subscriber_secrets": {"a": SECRET}},
         }
         for message, options in wrong.items():
             with self.assertRaisesRegex((TypeError, ValueError), message):
                 self.hf.update_push(self.queue, **options)
         error = self.refusal(self.hf.update_push, self.queue, subscribers=["audit"])
         self.assertRegex(f"{error.reason} {error.field}", r"INVALID_FIELD .*subscribers\[0\]")
+        self.hf.update_push(self.queue, subscribers=[Subscriber(self.url, name="a")])
+        error = self.refusal(self.hf.update_push, self.queue, subscriber_secrets={"a": SECRET})
+        self.assertIn("secret_per_subscriber", str(error))
 
-    def test_the_fake_and_an_old_server_refuse_clearly(self):
+    def test_the_fake_refuses_clearly(self):
         with self.assertRaisesRegex(ValueError, "UpdatePush.*TemporaryNode"):
             FakeHoldfast().update_push(self.queue, subscribers=[self.url])
-        unknown = HoldfastError("", code="UNIMPLEMENTED")
-        with mock.patch.object(self.hf, "call", side_effect=unknown):
-            self.assertEqual(self.refusal(self.hf.get_push, self.queue).reason, "SERVER_TOO_OLD")
         with self.assertRaisesRegex(ValueError, "RotateSubscriberSecret.*TemporaryNode"):
             FakeHoldfast().rotate_subscriber_secret(self.queue, "a")
-        call = self.hf.call
-
-        def without_newer_paths(method, **fields):
-            self.assertEqual(fields["update_mask"], {"paths": ["timeout", "send_attributes"]})
-            return call(method, **fields | {"update_mask": {"paths": ["timeout", "unknown"]}})
-
-        with mock.patch.object(self.hf, "call", without_newer_paths):
-            error = self.refusal(self.hf.update_push, self.queue, timeout=1, send_attributes=True)
-        self.assertRegex(f"{error.reason} {error}", "SERVER_TOO_OLD .*too old for send_attributes,")
 
     def test_the_example_runs(self):
         code = EXAMPLE.read_text(encoding="utf-8").replace("127.0.0.1:7400", self.node.endpoint)

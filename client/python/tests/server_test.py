@@ -22,7 +22,7 @@ from holdfast_queue import (
     Job,
     QueueFull,
     Retry,
-    Return,
+    Snooze,
     TemporaryNode,
     TooLarge,
     Unavailable,
@@ -265,7 +265,7 @@ class WorkerTest(ServerTest):
 
     def test_a_worker_outlives_its_token_if_it_can_get_another(self) -> None:
         def handler(job: Job) -> None:
-            raise Return(hold_queue="1d")
+            raise Snooze(hold_queue="1d")
 
         def connections() -> int:
             return [event.kind for event in self.events].count("connected")
@@ -296,7 +296,7 @@ class WorkerTest(ServerTest):
 
     def test_outcomes(self) -> None:
         def handler(job: Job) -> None:
-            raise Bury("no use") if job.data else Return(delay="1h")
+            raise Bury("no use") if job.data else Snooze(delay="1h")
 
         self.hf.enqueue_many(self.queue, [0, 1])
         self.work(handler)

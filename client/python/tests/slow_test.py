@@ -28,7 +28,7 @@ class LimitTest(unittest.TestCase):
         """Makes one call whose attempts need these times, and returns their limits."""
         limits = []
 
-        def attempt(node: Any, method: Any, request: Any, limit: float) -> Any:
+        def attempt(node: Any, method: Any, request: Any, limit: float, level: int) -> Any:
             delay = delays[len(limits)]
             limits.append(round(limit, 2))
             self.now += min(delay, limit)
@@ -37,7 +37,7 @@ class LimitTest(unittest.TestCase):
 
         clock = mock.patch("holdfast_queue._transport._calls.time", monotonic=lambda: self.now)
         no_copies = mock.patch("holdfast_queue._transport._calls.OVERLAPPED", ())
-        with clock, no_copies, mock.patch.object(self.calls, "_attempt", attempt):
+        with clock, no_copies, mock.patch.object(self.calls, "attempt", attempt):
             self.calls.call(name, METHODS[name].request(**fields), 15, usual)
         return limits
 
@@ -79,7 +79,7 @@ class StreamTest(NodeTest):
         self.addCleanup(self.hf.close)
         nodes = self.hf._nodes
         proxies[nodes.current.endpoint].reply = (lambda *_: None) if is_silent else None
-        link = Link(nodes.current, nodes.reads, ())
+        link = Link(nodes.current, self.hf._calls, ())
         return LinkWatch(nodes, lambda: link, print, keeps_leases=True), link
 
     def test_a_late_call_alone_ends_no_stream(self) -> None:

@@ -119,27 +119,14 @@ class TasksTest(NodeTest):
         self.assertRaisesRegex(HoldfastError, "target", self.hf.move_jobs, self.queue, "")
         self.assertEqual([task.id for task in self.hf.list_tasks()], before)
 
-    def test_a_node_that_would_ignore_the_filter_is_too_old(self) -> None:
-        def as_older(calls: Calls, node: Any, method: Any, *rest: Any) -> Any:
-            response = send(calls, node, method, *rest)
-            if method.name == "GetNodeInfo":
-                response.version = "0.2.0"
-            return response
-
-        self.bury("kept")
-        send = Calls._send
-        older = mock.patch.object(Calls, "_send", as_older)
-        with older, self.assertRaisesRegex(HoldfastError, "batch.*SERVER_TOO_OLD"):
-            self.hf.delete_matching_jobs(self.queue, "buried", batch="rows")
-
     def test_a_lost_response_starts_no_second_task(self) -> None:
         def lose_the_first(*arguments: Any) -> Any:
             responses.append(attempt(*arguments))
             return responses[-1] if len(responses) > 1 else Unavailable("lost", retryable=True)
 
         self.bury("job")
-        attempt, responses = Calls._attempt, []
-        with mock.patch.object(Calls, "_attempt", lose_the_first):
+        attempt, responses = Calls.attempt, []
+        with mock.patch.object(Calls, "attempt", lose_the_first):
             task = self.hf.retry_jobs(self.queue)
         self.assertEqual([response.id for response in responses], [task.id, task.id])
 

@@ -1,11 +1,10 @@
 """Single subscribers and their filters, on a real node: topics_test.py HOLDFAST"""
 
 import asyncio
-from unittest import mock
 
 from node_case import NodeTest, main, wait_until
 
-from holdfast_queue import AsyncClient, FakeHoldfast, HoldfastError, Prefix, TemporaryNode
+from holdfast_queue import AsyncClient, FakeHoldfast, Prefix, TemporaryNode
 
 
 class TopicsTest(NodeTest):
@@ -68,12 +67,9 @@ class RejectionTest(NodeTest):
         for value in (1, None, {"prefix": "a"}):
             self.assertRaisesRegex(TypeError, "a Prefix", subscribe, "t", "q", match={"n": value})
 
-    def test_an_old_node_and_the_fake_say_so(self) -> None:
-        unknown, fake = HoldfastError("", code="UNIMPLEMENTED"), FakeHoldfast()
+    def test_the_fake_says_that_it_lacks_them(self) -> None:
+        fake = FakeHoldfast()
         for name in ("subscribe", "unsubscribe"):
-            with mock.patch.object(self.hf._calls, "_attempt", return_value=unknown):
-                call = getattr(self.hf, name)
-                self.assertRaisesRegex(HoldfastError, f"too old for {name}", call, "t", "q")
             self.assertRaisesRegex(ValueError, "does not model", getattr(fake, name), "t", "q")
 
 

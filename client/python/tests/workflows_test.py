@@ -23,8 +23,8 @@ from holdfast_queue import (
     QueueFull,
     Retry,
     RetryPolicy,
-    Return,
     Skip,
+    Snooze,
     Unavailable,
     Worker,
 )
@@ -177,7 +177,7 @@ class RulesTest(NodeTest):
         self.assertEqual(answer(fake.get_batch, self.queue, "b"), "BATCH_NOT_FOUND")
 
     def test_only_a_handler_that_succeeds_adds_its_follow_ups(self):
-        endings = [None, Skip(), KeyError(), Retry(), Return(delay="1h"), Bury(), "refused"]
+        endings = [None, Skip(), KeyError(), Retry(), Snooze(delay="1h"), Bury(), "refused"]
         endings += ["forgiven", "repeated"]
 
         def handle(job):
@@ -337,16 +337,16 @@ class WorkerTest(NodeTest):
     @contextlib.contextmanager
     def watching(self, trouble=lambda answer: answer):
         """Yields the request id and the reason of each Complete. trouble: changes the answer."""
-        seen, attempt = [], self.hf._calls._attempt
+        seen, attempt = [], self.hf._calls.attempt
 
-        def watch(node, method, request, timeout):
-            result = attempt(node, method, request, timeout)
+        def watch(node, method, request, *rest):
+            result = attempt(node, method, request, *rest)
             if method.name != "Complete":
                 return result
             seen.append((request.request_id, getattr(result, "reason", "")))
             return trouble(result)
 
-        with mock.patch.object(self.hf._calls, "_attempt", watch), settling_by_calls():
+        with mock.patch.object(self.hf._calls, "attempt", watch), settling_by_calls():
             yield seen
 
     def test_a_lost_answer_is_asked_for_again(self):
@@ -398,25 +398,6 @@ class WorkerTest(NodeTest):
         ends = {one.job.data: (one.kind, one.error) for one in self.events if one.job}
         self.assertEqual(ends["open"], ("done", None))
         self.assertEqual((ends["secret"][0], ends["secret"][1].reason), ("failed", "NOT_PERMITTED"))
-
-    def test_an_old_server_is_named(self):
-        self.hf.enqueue(self.queue, 0)
-        with self.watching(lambda _: HoldfastError("", code="UNIMPLEMENTED")):
-            worker = self.work(lambda job: job.follow_up("next", TOO_LARGE), backoff="1h")
-            wait_until(self.kinds)
-            worker.close()
-        self.assertIn(
-            "too old for follow-ups", jobs_of(self.hf, self.queue)[0].failure_records[0].message
-        )
-        call = self.hf.call
-        # It ignores the field, and so misses the jobs. Or it leads the shard after the first call.
-        for is_old in (lambda jobs: True, bool):
-
-            def older(method, batch, is_old=is_old, **fields):
-                return call(method, batch=None if is_old(fields["jobs"]) else batch, **fields)
-
-            with mock.patch.object(self.hf, "call", older):
-                self.assertEqual(answer(self.hf.batch(self.queue).add, 0), "SERVER_TOO_OLD")
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from typing import Any
 import django
 from django.dispatch import receiver
 from django.utils import timezone, translation
-from holdfast_queue import Bury, Retry, Return, Skip
+from holdfast_queue import Bury, Retry, Skip, Snooze
 from holdfast_queue.django import current_job
 
 framework = importlib.import_module("django.tasks" if django.VERSION[0] >= 6 else "django_tasks")
@@ -18,7 +18,7 @@ ERRORS: dict[str, Callable[[], BaseException]] = {
     "error": lambda: ValueError("out of stock"),
     "skip": Skip,
     "bury": Bury,
-    "snooze": lambda: Return(delay="1h"),
+    "snooze": lambda: Snooze(delay="1h"),
     "retry_later": lambda: Retry(delay="1h"),
     "retry": Retry,
     "exit": SystemExit,

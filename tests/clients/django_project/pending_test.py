@@ -1,7 +1,6 @@
 """Tasks that are enqueued in a transaction, without an outbox."""
 
 import contextlib
-import os
 import threading
 import unittest
 import uuid
@@ -22,10 +21,6 @@ from settings import backend
 from shop.tasks import alert, echo
 
 from tests.harness import ports
-from tests.harness.node import Node
-from tests.harness.process import run, temporary_folder
-
-OLD_BACKUP = "server/services/backup/testdata/corpus/format1.hfb"
 
 
 @contextlib.contextmanager
@@ -316,47 +311,6 @@ class PendingTest(PendingCase):
         self.configure(ENDPOINTS=ports.reserve_address(), TIMEOUT=0.2)
         with atomic():
             self.assertRaises(Unavailable, echo.enqueue)
-
-    def test_an_old_cluster_gets_the_job_at_once(self) -> None:
-        old = HoldfastError("too old", code="UNIMPLEMENTED")
-        with atomic():
-            with (mock.patch.object(self.hf, "call", side_effect=old) as call,
-                  self.assertLogs("holdfast_queue") as logs):
-                results = echo.enqueue(), echo.enqueue()
-            self.expect("ready", *results)
-            echo.get_backend().settings.lacks_pending_until -= 60
-            self.expect("pending", echo.enqueue())
-        call.assert_called_once()
-        self.assertIn("pending_unsupported", logs.output[0])
-
-    def test_a_job_that_may_be_stored_is_not_added_again(self) -> None:
-        lags = HoldfastError("lags", reason="FEATURE_LEVEL_TOO_LOW", outcome_known=False)
-        with (atomic(), mock.patch.object(self.hf, "call", side_effect=lags) as call,
-              self.assertRaisesRegex(HoldfastError, "lags")):
-            echo.enqueue()
-        call.assert_called_once()
-
-    def test_at_level_7_a_task_ignores_its_transaction_and_warns(self) -> None:
-        binary, data = os.environ["HOLDFAST_BINARY"], f"{self.enterContext(temporary_folder())}/d"
-        run(binary, "backup", "restore", OLD_BACKUP, "--data-dir", data)
-        node = self.enterContext(Node(binary, data_dir=data))
-        node.cli("cluster", "upgrade", "--level", 7)
-        self.configure(ENDPOINTS=node.address, WARNINGS="error")
-        with self.assertRaisesRegex(HoldfastError, "pending_unsupported"), atomic():
-            echo.enqueue()
-        self.configure(ENDPOINTS=node.address)
-        with self.assertNoLogs("holdfast_queue", "WARNING"):
-            self.expect("ready", echo.enqueue())
-        with self.assertLogs("holdfast_queue", "WARNING") as logs:
-            for block in (rolled_back, atomic):
-                with block():
-                    self.expect("ready", echo.enqueue())
-        self.assertIn("pending_unsupported", logs.output[0])
-        self.assertEqual(self.hf.get_queue(self.prefix + "default").counts.ready, 3)
-        node.cli("cluster", "upgrade")
-        echo.get_backend().settings.lacks_pending_until -= 60
-        with atomic():
-            self.expect("pending", echo.enqueue())
 
 
 class PendingInTestCaseTest(PendingCase, django.test.TestCase):

@@ -251,7 +251,7 @@ class Intake:
 
     # --- What the feed brings: see Receiver.
 
-    def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
+    def wanted(self) -> tuple[int, list[str]]:
         if self._closed.is_set():
             return 0, []
         return self._prefetch - len(self._held) - max(self._settler.open - _UNSETTLED_MAX, 0), []

@@ -11,7 +11,7 @@ from .._job._handler_watch import note_error
 from .._job._tracing import trace_attributes
 from .._model._codecs import Codec
 from .._model._durations import Duration
-from .._model._errors import HoldfastError, from_status, too_old
+from .._model._errors import HoldfastError, from_status
 from .._model._job_fields import JobOptions
 from .._model._limits import ITEMS_MAX
 from .._model._specs import make_spec, make_specs
@@ -97,9 +97,6 @@ class Batch:
                     code="FAILED_PRECONDITION",
                     outcome_known=True,
                 )
-            # Only an open batch can show that the server knows the option.
-            if self._options.get("strict") and not self._try_open():
-                return
             self._enqueue([], None, close=True, **({} if self._opened else self._options))
             self._closed = True
 
@@ -165,26 +162,11 @@ class Batch:
         return not self._closed
 
     def _open(self, timeout: Duration | None) -> None:
-        """Sends no jobs, because an old server would add them without the batch or its options."""
-        if self._opened:
-            return
-        self._enqueue([], timeout, **self._options)
-        if self._options.get("strict"):
-            found = self._call("GetBatch", timeout=timeout, queue=self.queue, name=self.name)
-            if not found.strict:
-                raise too_old("strict batches", "it has opened a plain one, and added no jobs")
-        self._opened = True
+        if not self._opened:
+            self._enqueue([], timeout, **self._options)
+            self._opened = True
 
     def _enqueue(self, specs: list[Any], timeout: Duration | None, **fields: Any) -> Any:
         batch = {"name": self.name, **fields}
-        try:
-            answer = self._call(
-                "Enqueue", timeout=timeout, queue=self.queue, jobs=specs, batch=batch
-            )
-        except HoldfastError as error:
-            if not specs and error.field == "jobs":
-                raise too_old("batches") from error
-            raise
-        if not answer.batch_state:
-            raise too_old("batches", "it has added the jobs without their batch")
+        answer = self._call("Enqueue", timeout=timeout, queue=self.queue, jobs=specs, batch=batch)
         return answer.results

@@ -331,7 +331,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
     ) -> PendingJob:
         """Like enqueue, inside a database transaction: the job waits until you release it.
 
-        If this raises an error, roll the transaction back. Requires feature level 8.
+        If this raises an error, roll the transaction back.
         """
         spec, limit = self._spec(data, options, queue), self._limit(timeout)
         return add_pending(self, text(queue, "queue"), spec, limit)
@@ -718,8 +718,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         """A finished job is not found, unless you ask for its record with with_finished.
 
         queue, dedup_key: name the job in place of its id. Without a dedup_scope, a key names its
-        newest unfinished job. With one, it names the job while that scope lasts. Version 0.2 fails
-        with the reason SERVER_TOO_OLD.
+        newest unfinished job. With one, it names the job while that scope lasts.
         queue, parent, step: name a child in a workflow, for as long as it is in that queue.
         with_log: also gets JobInfo.log, if the job is running and its worker has sent one. That
         takes up to a second if a node is down.
@@ -886,8 +885,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         message. Its dedup_scope defaults to "done". It is also added if the key's job returns
         without receiving the message.
 
-        It needs feature level 8 and the permission enqueue. It fails with JOB_NOT_FOUND if the job
-        has ended, and with TOO_MANY_MESSAGES if 1,000 are unread.
+        It needs the permission enqueue. It fails with JOB_NOT_FOUND if the job has ended, and
+        with TOO_MANY_MESSAGES if 1,000 are unread.
         """
         job = name_job(id, queue, dedup_key, parent, step)
         return _history.send(
@@ -932,8 +931,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         the other jobs of an ordered group.
 
         The job must be buried, be a dead letter or wait for a retry, and be no part of a workflow.
-        Otherwise the call fails with JOB_NOT_KICKABLE. It needs feature level 8, and the
-        permissions manage, inspect and enqueue.
+        Otherwise the call fails with JOB_NOT_KICKABLE. It needs the permissions manage, inspect
+        and enqueue.
         """
         return _history.edit_job(
             self,
@@ -1095,15 +1094,13 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         subscribers: replaces all of them. A string is a URL. To change only one, use subscribe.
         timeout, concurrency: of the requests to one subscriber. secret: replaces all secrets.
         expected_version: fails with the code ABORTED unless the settings have this version.
-
-        The following fail with the reason SERVER_TOO_OLD on version 0.2:
         send_attributes: requests have a header Holdfast-Attribute-NAME for each attribute.
         no_retry_statuses: HTTP statuses that end a subscriber's attempts at once, such as [410].
         secret_per_subscriber: each subscriber with a URL has its own secrets.
-        subscriber_secrets: by name, replaces a subscriber's secrets. Pass the option above too.
+        subscriber_secrets: by name, replaces a subscriber's secrets. It needs the option above.
         error_queue: gets a report of each push that has failed for good. "": none.
         ironmq: the queue pushes as IronMQ does. False turns that off.
-        pace: "fixed" uses the whole concurrency at once, instead of adapting. Needs version 0.4.
+        pace: "fixed" uses the whole concurrency at once, instead of adapting.
         """
         return _push.update_push(
             self,
@@ -1170,7 +1167,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
     def delete_push(self, queue: str) -> None:
         """Turns pushing off, and forgets the settings and secrets. The jobs stay."""
-        _push.call_push(self, "DeletePush", queue=text(queue, "queue"))
+        self.call("DeletePush", queue=text(queue, "queue"))
 
     def rotate_push_secret(
         self, queue: str, *, secret: str | None = None, keep_old: Duration | None = None
@@ -1205,8 +1202,7 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
 
         JOB_NOT_FOUND can mean that an earlier try of this call has succeeded.
         """
-        _push.call_push(
-            self,
+        self.call(
             "AckPush",
             ack=text(ack, "ack"),
             subscriber=optional_text(subscriber, "subscriber"),
@@ -1296,6 +1292,8 @@ class Client(abc.ABC):  # It was released as an ABC, so subclasses may have abst
         if wait is not None:
             limit += request.wait.seconds
             return self._calls.call(method, request, limit, attempt_timeout=limit)
+        if fields.get("only_holds"):  # Version 0.5.0 would end a pause too.
+            return self._calls.call(method, request, limit, level=10)
         return self._calls.call(method, request, limit)
 
     def _report_progress(self, job: Job, progress: Reported) -> None:

@@ -9,7 +9,6 @@ from typing import Any, Literal
 
 from .._model._checks import Group, flag, group_name, optional_text, text, whole
 from .._model._durations import time_of
-from .._model._errors import HoldfastError, too_old
 from .._model._option_kinds import Rate, RateLimit
 from .._model._unlimited import check_zero
 from ._interfaces import Caller
@@ -140,18 +139,13 @@ def update_group(
 
 
 def set_overrides(client: Caller, queue: str, group: Group, **overrides: Any) -> GroupInfo:
-    try:
-        answer = client.call(
-            "UpdateGroup",
-            queue=text(queue, "queue"),
-            group=group_name(group, "group"),
-            overrides={name: one for name, one in overrides.items() if one is not None},
-            update_mask={"paths": list(overrides)},
-        )
-    except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED":
-            raise too_old("the limits and the pause of one group") from None
-        raise
+    answer = client.call(
+        "UpdateGroup",
+        queue=text(queue, "queue"),
+        group=group_name(group, "group"),
+        overrides={name: one for name, one in overrides.items() if one is not None},
+        update_mask={"paths": list(overrides)},
+    )
     return _read_group(client, text(queue, "queue"), answer)
 
 

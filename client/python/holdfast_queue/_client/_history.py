@@ -16,8 +16,8 @@ from .._model._attributes import to_attributes
 from .._model._checks import UINT64_MAX, Group, flag, one_of, several, text, whole, wrong_type
 from .._model._codecs import encode
 from .._model._durations import to_proto
-from .._model._errors import HoldfastError, add_history_hint, from_status, too_old
-from .._model._job_names import check_knows_keys, name_job
+from .._model._errors import HoldfastError, add_history_hint, from_status
+from .._model._job_names import name_job
 from .._model._protocol import VIEW_FULL
 from .._model._read_back import codec_for
 from .._model._specs import Item, make_spec
@@ -46,7 +46,6 @@ def get_job(
     try:
         answer = client.call("Peek", view=VIEW_FULL, with_finished=finished, with_log=log, **name)
     except HoldfastError as error:
-        check_knows_keys(name, error)
         add_history_hint(error, finished)
         raise
     return to_info(answer.job, client.codec)
@@ -101,7 +100,6 @@ def cancel_job(
         if result.HasField("error"):
             raise from_status(result.error)
     except HoldfastError as error:
-        check_knows_keys(name, error)
         if error.reason != "JOB_NOT_FOUND":
             raise
         return False
@@ -120,7 +118,7 @@ def finish_job(
     id, queue = (None, job) if isinstance(job, str) else (job, None)
     name = name_job(id, queue, dedup_key, parent, step)
     encoded = encode_data(client.codec, result)
-    return int(_call_for_workflows(client, "FinishJob", result=encoded, **name).job_id)
+    return int(client.call("FinishJob", result=encoded, **name).job_id)
 
 
 def send(
@@ -144,12 +142,12 @@ def send(
         if "dedup_key" not in job.get("key", ()):
             raise TypeError("or_enqueue needs a queue and a dedup_key to name the job")
         fields["or_enqueue"] = make_spec(client.codec, or_enqueue, {}, trace_attributes())
-    return int(_call_for_workflows(client, "SendMessage", **fields).job_id)
+    return int(client.call("SendMessage", **fields).job_id)
 
 
 def list_steps(client: Caller, id: int) -> Iterator[StepInfo]:
     job_id = whole(id, "id", 1, UINT64_MAX)
-    rows = read_rows(lambda at: _call_for_workflows(client, "ListSteps", job_id=job_id, offset=at))
+    rows = read_rows(lambda at: client.call("ListSteps", job_id=job_id, offset=at))
     yield from (to_step_info(row, client.codec) for row in rows)
 
 
@@ -159,7 +157,7 @@ def list_workflows(client: Caller, queue: str, state: str | None) -> Iterator[Jo
         yield from _workflows_of(client, queue, wanted)
         return
     # All queues share one page, so those that did not fit are read by name.
-    page = _call_for_workflows(client, "ListWorkflows", state=wanted, page_size=1000)
+    page = client.call("ListWorkflows", state=wanted, page_size=1000)
     rest = set(page.incomplete_queues)
     if page.omits_queues:
         rest.update(one.name for one in list_queues(client, ""))
@@ -175,28 +173,17 @@ def list_workflows(client: Caller, queue: str, state: str | None) -> Iterator[Jo
 def _workflows_of(client: Caller, queue: str, state: int) -> Iterator[JobInfo]:
     fields = {"queue": queue, "state": state, "page_token": ""}
     while True:
-        page = _call_for_workflows(client, "ListWorkflows", **fields)
+        page = client.call("ListWorkflows", **fields)
         yield from (to_info(job, client.codec) for job in page.jobs)
         if not page.next_page_token:
             return
         fields["page_token"] = page.next_page_token
 
 
-def _call_for_workflows(client: Caller, method: str, **fields: Any) -> Any:
-    try:
-        return client.call(method, **fields)
-    except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED":
-            raise too_old("messages" if method == "SendMessage" else "workflows") from None
-        raise
-
-
 def rerun_job(client: Caller, id: int) -> int:
     try:
         return int(client.call("RerunJob", job_id=whole(id, "id", 1, UINT64_MAX)).job_id)
     except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED":
-            raise too_old("history") from None
         add_history_hint(error)
         raise
 
@@ -225,9 +212,4 @@ def edit_job(
         fields["set_attributes"] = to_attributes(set_attributes, "set_attributes")
     if priority is not None:
         fields["priority"] = whole(priority, "priority")
-    try:
-        return int(client.call("EditJob", **fields).job_id)
-    except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED":
-            raise too_old("edits") from None
-        raise
+    return int(client.call("EditJob", **fields).job_id)

@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
 from .._model._checks import text
-from .._model._errors import HoldfastError, from_status, too_old
+from .._model._errors import HoldfastError, from_status
 from .._model._protocol import messages
 from .._model._specs import EnqueueResult
 from .._transport._calls import identify
@@ -95,12 +95,7 @@ def add_pending(client: Client, queue: str, spec: Any, limit: float) -> PendingJ
 
 
 def _store(client: Client, fields: dict[str, Any], limit: float) -> Ticket:
-    try:
-        added = client.call("EnqueuePending", timeout=limit, **fields)
-    except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED" and not (error._is_from_node or error.retryable):
-            raise too_old("pending jobs") from None
-        raise
+    added = client.call("EnqueuePending", timeout=limit, **fields)
     (result,) = added.results
     if result.HasField("error"):
         raise from_status(result.error)

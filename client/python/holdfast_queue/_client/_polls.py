@@ -15,15 +15,16 @@ from typing import Any, Callable
 
 from .._model import _real_time as time
 from .._model._durations import to_proto
-from .._model._errors import HoldfastError, Unavailable, closed, too_old
+from .._model._errors import HoldfastError, Unavailable, closed
 from .._model._forks import jitter
-from .._model._protocol import METHODS, messages
+from .._model._protocol import METHODS, Method, messages
 from .._model._steps import Alarm, Step, Steps
 from .._model._turns import TURN
 from .._transport._calls import Calls
 from .._transport._giving_up import Cause
 from .._transport._grpc_use import using_grpc
 from .._transport._nodes import Node
+from .._transport._server_level import NODE_INFO
 from .._transport._statuses import foreign, from_grpc
 from ._wait import Wait
 
@@ -38,6 +39,7 @@ _CROWD_S = 0.005  # Each open poll lengthens the time limits by this, or a crowd
 _OUTAGE_S = 300.0  # A wait without a timeout ends after so long without any answer.
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 1.0
+_WAIT = METHODS["WaitForJob"]
 
 
 def _metadata(node: Node) -> Any:
@@ -57,7 +59,6 @@ class Polls:
 
     def __init__(self, calls: Calls, timeout: float, has_token_function: bool) -> None:
         """timeout: the client's."""
-        self._calls = calls
         self._nodes = calls.nodes
         self._timeout = timeout
         self._has_token_function = has_token_function
@@ -130,6 +131,8 @@ class Polls:
                 raise metadata
         else:
             metadata = node.metadata
+        if node.level.lacks():
+            yield from self._check_level(node, wait, metadata)
         left = max(wait.deadline - self.now(), 0)
         # The jitter spreads the polls of waits that began together.
         longest = _POLL_S * jitter.uniform(0.75, 1)
@@ -146,26 +149,37 @@ class Polls:
         )
         latency, due = self._nodes.reads, self.now() + length
         limit = min(length + latency.limit(_ANSWER_S) + self._crowd(), left + LATE_S)
-        response = yield from self._send(node, request, limit, metadata)
+        response = yield from self._send(node, _WAIT, request, limit, metadata)
         delay = min(self.now() - due, limit - length)
         if not isinstance(response, HoldfastError):
             node.answered()
             if delay >= 0:
                 latency.responded(delay)
             return response.job
-        if response.code == "DEADLINE_EXCEEDED":
-            latency.timed_out(delay)
-        if response._may_be_old and (yield _blocking(self._calls.lacks_waits, node, LATE_S)):
-            raise too_old("waits")
-        if response._is_foreign:
-            yield _blocking(node.failed, response)
-        raise response
+        return (yield from self._fail(node, response, delay))
 
-    def _send(self, node: Node, request: Any, limit: float, metadata: Any) -> Steps[Any]:
+    def _check_level(self, node: Node, wait: Wait, metadata: Any) -> Steps[None]:
+        left = max(wait.deadline - self.now(), 0)
+        limit = min(self._nodes.reads.limit(_ANSWER_S) + self._crowd(), left + LATE_S)
+        info = yield from self._send(node, NODE_INFO, NODE_INFO.request(), limit, metadata)
+        if error := node.level.check(info):
+            yield from self._fail(node, error, limit)
+
+    def _fail(self, node: Node, error: HoldfastError, delay: float) -> Steps[None]:
+        """Notes the error, and raises it."""
+        if error.code == "DEADLINE_EXCEEDED":
+            self._nodes.reads.timed_out(delay)
+        if error._is_foreign:
+            yield _blocking(node.failed, error)
+        raise error
+
+    def _send(
+        self, node: Node, method: Method, request: Any, limit: float, metadata: Any
+    ) -> Steps[Any]:
         """Returns the response or an error."""
         with using_grpc():
             try:
-                call = node.method(METHODS["WaitForJob"]).future(request, limit, metadata)
+                call = node.method(method).future(request, limit, metadata)
             except ValueError:  # gRPC's way to say that the channel was closed meanwhile
                 if self._closed:
                     raise closed() from None

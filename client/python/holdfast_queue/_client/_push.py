@@ -20,7 +20,7 @@ from .._model._checks import (
     wrong_type,
 )
 from .._model._durations import Duration, from_proto, span, time_of
-from .._model._errors import HoldfastError, add_history_hint, too_old
+from .._model._errors import HoldfastError, add_history_hint
 from .._model._matches import Match, match_from_proto, match_to_proto
 from ._interfaces import Caller
 
@@ -28,21 +28,6 @@ _MODES = ("multicast", "unicast")
 _PACES = ("adaptive", "fixed")
 _STATES = ("pending", "accepted", "done", "failed", "skipped")
 _SECRET_BYTES = 32
-# Version 0.2 rejects a mask that names one of these.
-_NEWER_SETTINGS = (
-    "send_attributes",
-    "no_retry_statuses",
-    "secret_per_subscriber",
-    "error_queue",
-    "ironmq",
-    "pace",
-)
-# For the error of a server that lacks the call.
-_FEATURES = {
-    "RotateSubscriberSecret": "a subscriber's secret",
-    "PutSubscriber": "subscribe",
-    "DeleteSubscriber": "unsubscribe",
-}
 
 
 @dataclass(frozen=True)
@@ -147,8 +132,8 @@ class PushInfo:
     """How a queue pushes. Durations are in seconds. secrets: the newest first.
 
     subscriber_secrets: by name. With secret_per_subscriber, these sign instead of secrets.
-    activities: only with show_activity. Empty if the server is too old, or the leader is silent.
-    progress: only with show_activity. None if the server is too old.
+    activities: only with show_activity. Empty if the leader is silent.
+    progress: only with show_activity.
     """
 
     subscribers: list[Subscriber]
@@ -236,13 +221,10 @@ def _secret(secret: object, name: str = "secret") -> str:
     raise ValueError(f"{name} is empty; pass a secret, or None")
 
 
-def _subscriber_secrets(given: object, settings: Mapping[str, Any]) -> dict[str, str]:
+def _subscriber_secrets(given: object) -> dict[str, str]:
     name = "subscriber_secrets"
     if not isinstance(given, Mapping):
         raise TypeError(f"{name} must be a dict of strings")
-    # An old server rejects that setting, but it would ignore the secrets.
-    if given and not settings.get("secret_per_subscriber"):
-        raise ValueError(f"{name} needs secret_per_subscriber=True in the same call")
     return {text(key, name): _secret(value, f"a value of {name}") for key, value in given.items()}
 
 
@@ -363,15 +345,14 @@ def update_push(
         "pace": (pace, lambda value, name: one_of(value, name, _PACES)),
     }
     settings = {key: to(value, key) for key, (value, to) in given.items() if value is not None}
-    answer = call_push(
-        client,
+    answer = client.call(
         "UpdatePush",
         queue=text(queue, "queue"),
         settings=settings,
         update_mask={"paths": list(settings)},
         secret="" if secret is None else _secret(secret),
         subscriber_secrets=(
-            {} if subscriber_secrets is None else _subscriber_secrets(subscriber_secrets, settings)
+            {} if subscriber_secrets is None else _subscriber_secrets(subscriber_secrets)
         ),
         expected_version=whole(expected_version, "expected_version", 0, UINT64_MAX),
     )
@@ -394,22 +375,21 @@ def subscribe(
         raise ValueError("queue is a URL; pass it as url=")
     given = Subscriber(url or "", queue or "", name or "", headers or {}, match=match or {})
     fields = {"queue": text(topic, "topic"), "subscriber": _subscriber(given, "subscriber")}
-    answer = call_push(client, "PutSubscriber", **fields)
+    answer = client.call("PutSubscriber", **fields)
     now = answer.subscriber
     return Subscription(now.name, answer.created, answer.version, _to_secrets(now.secrets))
 
 
 def unsubscribe(client: Caller, topic: str, name: str) -> bool:
     fields = {"queue": text(topic, "topic"), "name": text(name, "name")}
-    return bool(call_push(client, "DeleteSubscriber", **fields).deleted)
+    return bool(client.call("DeleteSubscriber", **fields).deleted)
 
 
 def get_push(
     client: Caller, queue: str, *, show_secrets: bool, show_activity: bool
 ) -> PushInfo | None:
     shown = flag(show_secrets, "show_secrets")
-    answer = call_push(
-        client,
+    answer = client.call(
         "GetPush",
         queue=text(queue, "queue"),
         show_secrets=shown,
@@ -421,15 +401,14 @@ def get_push(
 def rotate_push_secret(
     client: Caller, queue: str, *, secret: str | None, keep_old: Duration | None
 ) -> str:
-    answer = call_push(client, "RotatePushSecret", **_rotation(queue, secret, keep_old))
+    answer = client.call("RotatePushSecret", **_rotation(queue, secret, keep_old))
     return str(answer.secrets[0].secret)
 
 
 def rotate_subscriber_secret(
     client: Caller, queue: str, subscriber: str, *, secret: str | None, keep_old: Duration | None
 ) -> str:
-    answer = call_push(
-        client,
+    answer = client.call(
         "RotateSubscriberSecret",
         subscriber=text(subscriber, "subscriber"),
         **_rotation(queue, secret, keep_old),
@@ -439,20 +418,8 @@ def rotate_subscriber_secret(
 
 def get_push_status(client: Caller, id: int) -> list[PushStatus]:
     try:
-        answer = call_push(client, "GetPushStatus", job_id=whole(id, "id", 1, UINT64_MAX))
+        answer = client.call("GetPushStatus", job_id=whole(id, "id", 1, UINT64_MAX))
     except HoldfastError as error:
         add_history_hint(error)
         raise
     return [_to_status(status) for status in answer.statuses]
-
-
-def call_push(client: Caller, method: str, **fields: Any) -> Any:
-    try:
-        return client.call(method, **fields)
-    except HoldfastError as error:
-        if error.code == "UNIMPLEMENTED":
-            raise too_old(_FEATURES.get(method, "push")) from None
-        if (error.field or "").startswith("update_mask.paths["):
-            newer = [name for name in _NEWER_SETTINGS if name in fields["settings"]]
-            raise too_old(", ".join(newer)) from None
-        raise

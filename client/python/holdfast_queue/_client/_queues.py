@@ -100,7 +100,7 @@ def _followed_policy(client: Caller, queue: str) -> RetryPolicy:
         try:
             return policy_from_proto(client.call(method, **fields).retry_policy)
         except HoldfastError as error:
-            if error.code not in ("NOT_FOUND", "PERMISSION_DENIED", "UNIMPLEMENTED"):
+            if error.code not in ("NOT_FOUND", "PERMISSION_DENIED"):
                 raise
     return NEW_CLUSTER_POLICY
 

@@ -9,7 +9,6 @@ from typing import Any, Literal
 
 from .._model._checks import flag, one_of, optional_text, text, whole
 from .._model._durations import Duration, from_proto, moment, span, time_of, to_proto
-from .._model._errors import too_old
 from .._model._job_fields import JobOptions
 from .._model._read_back import codec_for
 from .._model._specs import make_spec
@@ -102,10 +101,7 @@ def put_schedule(
         missed=one_of(missed, "missed", _MISSED),
         no_overlap=flag(no_overlap, "no_overlap"),
     )
-    info = to_info(answer.schedule)
-    if start is not None and moment(start, "start") and info.start is None:
-        raise too_old("a schedule's start", "it has saved the schedule without one")
-    return info
+    return to_info(answer.schedule)
 
 
 def list_schedules(client: Caller, queue: str) -> Iterator[ScheduleInfo]:

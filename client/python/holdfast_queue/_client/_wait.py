@@ -11,8 +11,7 @@ from .._job._progress import Progress
 from .._model._checks import wrong_type
 from .._model._codecs import Codec
 from .._model._durations import Duration, seconds
-from .._model._errors import HoldfastError, add_history_hint, too_old
-from .._model._job_names import check_knows_keys
+from .._model._errors import HoldfastError, add_history_hint
 from .._model._protocol import OUTCOME_UNKNOWN, STATE_FINISHED, messages
 from .._model._steps import Step, Steps
 from ._wait_errors import job_failed, result_lost, wait_timeout
@@ -65,10 +64,8 @@ class Wait:
         self._watcher = watcher
         self._codec = codec
         self._on_progress = on_progress
-        self._enqueued = False
         self.timeout = float("inf") if timeout is None else seconds(timeout, "timeout")
         self.deadline = watcher.now() + self.timeout
-        self._name: dict[str, Any] = {}
         self.job_id = 0
         self.key: dict[str, str] | None = None
         self.seen = False
@@ -86,7 +83,7 @@ class Wait:
 
     def for_result(self, name: dict[str, Any], *, enqueued: bool = False) -> Steps[Any]:
         """name: from name_job."""
-        self.seen = self._enqueued = enqueued
+        self.seen = enqueued
         job = yield from self._follow(name)
         if job.outcome not in ("done", "unknown"):
             raise job_failed(job)
@@ -102,7 +99,7 @@ class Wait:
         return None if job.state == "buried" else job.progress
 
     def _follow(self, name: dict[str, Any]) -> Steps[JobInfo]:
-        self._name, self.job_id, self.key = name, name.get("job_id", 0), name.get("key")
+        self.job_id, self.key = name.get("job_id", 0), name.get("key")
         looked_up = 0
         try:
             while True:
@@ -134,10 +131,6 @@ class Wait:
         try:
             message = yield from self._watcher.next(self)
         except HoldfastError as error:
-            if error.code == "UNIMPLEMENTED":
-                added = f"job {self.job_id} was added, but nothing waits for it"
-                raise too_old("waits", added if self._enqueued else "") from None
-            check_knows_keys(self._name, error)
             if error.reason != "JOB_NOT_FOUND" or not self.seen:
                 add_history_hint(error)
                 raise

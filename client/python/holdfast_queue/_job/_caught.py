@@ -20,7 +20,7 @@ from .._model import _rules as rules
 from .._model._protocol import messages
 from ._child_calls import Calls
 from ._failures import attach_report, describe_error
-from ._outcomes import Bury, Retry, Return, leaves, tree
+from ._outcomes import Bury, Retry, Snooze, leaves, tree
 from ._probes import works
 from ._results import JSON
 from ._run import Run, running_task, text_row
@@ -114,9 +114,7 @@ class Caught:
             self._unstored[failure] = None
 
     def _can_store(self, failure: Failure) -> bool:
-        return (
-            self._run.allows_waits and self._history.notes.get(failure.name) != rules.UNSTORED_NOTE
-        )
+        return self._history.notes.get(failure.name) != rules.UNSTORED_NOTE
 
     def go_on(self, name: str, before: int) -> None:
         """The calling branch begins something with this name, after `before` other names."""
@@ -127,9 +125,8 @@ class Caught:
             if self._has_misled(failure):
                 self._run.check("a step")
             if failure.facts is not None and not self._can_store(failure):
-                is_new = self._run.allows_waits
-                code = "step_error_not_rebuilt" if is_new else "workflow_needs_upgrade"
-                self._run.warn(code, f"A replay repeats the failed step {failure.name!r}.")
+                detail = f"A replay repeats the failed step {failure.name!r}."
+                self._run.warn("step_error_not_rebuilt", detail)
 
     def _has_reached(self, failure: Failure) -> bool:
         """Whether the calling branch has received the failure, or has joined one that did."""
@@ -232,13 +229,12 @@ class Caught:
         """Resets what the error repeats. Returns the error of the attempt."""
         parts = {id(one) for one in leaves(error)}
         is_own = all(id(one.error) not in parts for one in self._all)
-        if is_own and isinstance(error, (Retry, Return)):
+        if is_own and isinstance(error, (Retry, Snooze)):
             # A fallback's error has the first failure as its context, which must stay.
             nearest = _causes(error.__cause__ or error.__context__, implicit=False)
             repeatable = [one for one in self._all if one.facts or isinstance(error, Retry)]
             for failure in [one for one in repeatable if id(one.error) in nearest]:
-                if self._run.allows_waits:
-                    self._forget(failure)
+                self._forget(failure)
             kept = [one.name for one in self._all if one.facts and self._can_store(one)]
             if kept and not nearest:
                 self._run.warn("retry_keeps_failure", f"The step is {kept[-1]!r}.")
@@ -247,11 +243,8 @@ class Caught:
         fatal = [one for one in self._all if self._is_in(one, causes if one.facts else parts)]
         late = [one for one in fatal if not one.facts and isinstance(one.error, ReceiveTimeout)]
         undone = next((one for one in fatal if one not in late and self._may_be_undone(one)), None)
-        if undone is not None and self._run.allows_waits:
-            return self._burial(error, undone)
         if undone is not None:
-            detail = f"A retry or a kick repeats {undone.name!r} after the handler has acted on it."
-            self._run.warn("workflow_needs_upgrade", detail)
+            return self._burial(error, undone)
         for failure in fatal:
             if failure.facts is not None:
                 self._forget(failure)

@@ -280,11 +280,11 @@ class Caller:
             change = f"has {count} items, but had {min(lengths)} in an earlier run"
         elif not gone.isdisjoint(new for _, new in pairs):
             change = "has its items at other positions than in an earlier run"
-        if change and self._run.allows_waits:
+        if change:
             why = (
                 f"the map {name!r} {change}. Build the list in job.step, or pass key= to match "
                 "the items by their ids"
             )
             self._run.stop(lambda: StepMismatch(why))
-        if change or gone:
-            self._run.warn("map_data_changed", f"The map {name!r} {change or 'has changed'}.")
+        if gone:
+            self._run.warn("map_data_changed", f"The map {name!r} has changed.")

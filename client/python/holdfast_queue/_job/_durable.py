@@ -25,7 +25,7 @@ from .._model._protocol import messages
 from .._model._steps import Steps
 from .._model._typed_queue import R
 from ._child_calls import Caller, Calls, Order, Succeeded
-from ._outcomes import HandlerCancelled, Retry, Return, Skip, Suspended
+from ._outcomes import HandlerCancelled, Retry, Skip, Snooze, Suspended
 from ._results import Result
 from ._run import Run, running_task
 from ._step_names import DuplicateStep, Names, StepMismatch, checked_name
@@ -54,7 +54,7 @@ class Handle(Generic[R]):
         return self._get()
 
     def cancel(self) -> None:
-        """Cancels the children, the timer or the receive. It needs feature level 8.
+        """Cancels the children, the timer or the receive.
 
         The handler may then return without this result. If it asks for that of a child, it waits
         for the child's end, and gets ChildFailed unless the child was faster. A timer or a receive
@@ -312,7 +312,6 @@ class Flow:
     def cancel(self, wait: Wait) -> None:
         with self.run.lock:
             self.run.check("Handle.cancel")
-            self.run.require_waits("Handle.cancel")
             wait.cancel()
             self.run.changes += 1
 
@@ -373,7 +372,7 @@ class Flow:
     def raised(self, error: BaseException, used_before: int) -> BaseException:
         """A handler or middleware has raised. Returns the error that the next middleware gets."""
         with self.run.lock:
-            if self.signal is None and not isinstance(error, (Retry, Return)):
+            if self.signal is None and not isinstance(error, (Retry, Snooze)):
                 self._caught.check_end()
             self._paths.confirm_guess()
             if self.signal is None and isinstance(error, Skip):

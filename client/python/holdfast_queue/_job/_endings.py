@@ -17,7 +17,7 @@ from ._outcomes import Suspended, leaves
 from ._paths import Paths
 from ._run import Run
 from ._scheduler import off_loop
-from ._step_rows import MESSAGE, ON_ABORT, RESET, RESTART, ChildFailed
+from ._step_rows import ON_ABORT, RESET, RESTART, ChildFailed
 from ._waits import Mailbox
 
 log = logging.getLogger("holdfast_queue")
@@ -105,7 +105,7 @@ class Ending:
             error = self._check_path(error)
         is_suspended = self._is_suspended
         # A message with or_enqueue may come at any time, even if the handler has not asked for one.
-        may_get_one = run.job._allows_unread_rows and run.job._has_key and bool(self._history.rows)
+        may_get_one = run.job._has_key and bool(self._history.rows)
         has_messages = has_messages or (may_get_one and not is_suspended)
         if self._must_flush(is_suspended, has_failed=error is not None, is_checked=has_messages):
             yield Step(self._journal.flush, lambda: off_loop(self._journal.flush))
@@ -115,9 +115,6 @@ class Ending:
                 self._warn_of_enqueue()
             elif error is None and has_messages:
                 request = messages.CompleteRequest()
-                if not run.job._allows_unread_rows and (unread := len(self._unread())):
-                    detail = f"Job {run.job.id} has left {unread} messages unread."
-                    run.warn("messages_unread", detail)
             if run.signal is not None and run.signal is not Suspended:
                 return run.signal()
             if request is not None and request.mode != COMPLETE_BURY:
@@ -155,7 +152,7 @@ class Ending:
         unread = self._unread()
         request.unread_messages = len(unread)
         restarts = bool(request.steps) and request.steps[0].kind == RESTART
-        if self._run.job._allows_unread_rows and (restarts or request.mode != COMPLETE_SUSPEND):
+        if restarts or request.mode != COMPLETE_SUSPEND:
             request.unread_rows.extend(unread)
 
     def _warn_of_enqueue(self) -> None:
@@ -185,7 +182,7 @@ class Ending:
         if len(failures) < len(parts):
             return error, None
         # The others may fail too, and one kick should repeat them all.
-        others = self._caught.open_calls() if run.allows_waits else []
+        others = self._caught.open_calls()
         if needed := [calls for calls in others if not calls.is_dismissed]:
             for calls in others:
                 calls.is_dropped, calls.is_cancelled = False, calls.is_dismissed
@@ -211,18 +208,11 @@ class Ending:
 
     def _restart_rows(self) -> list[Any]:
         history = self._history
-        unread = [history.rows[index] for index in self._unread()]
-        unread_ids = {row.message_id for row in unread}
-        ids = [one for one in history.message_ids if one not in unread_ids][
-            -rules.RECEIVED_IDS_MAX :
-        ]
+        unread_ids = {history.rows[index].message_id for index in self._unread()}
+        received = [one for one in history.message_ids if one not in unread_ids]
+        ids = received[-rules.RECEIVED_IDS_MAX :]
         facts = {**self.restart, "restarts": history.restarts + 1, "received_ids": ids}
         rows = [messages.Step(kind=RESTART, name="restart", **facts)]
-        for row in [] if self._run.job._allows_unread_rows else unread:
-            data = row.result if row.HasField("result") else None
-            rows.append(
-                messages.Step(kind=MESSAGE, name=row.name, result=data, message_id=row.message_id)
-            )
         if self.on_abort is not None:
             rows.append(
                 messages.Step(kind=ON_ABORT, name=rules.CARRIED_ABORT, on_abort=self.on_abort)

@@ -100,8 +100,6 @@ class Job(Generic[J]):
     _ran_to_end = False  # Middleware may also end a job whose handler has failed, or has not run.
     _store: Store | None = None
     _watch: HandlerWatch | None = None
-    _allows_waits = False  # The cluster has feature level 8.
-    _allows_unread_rows = False  # It has level 9.
     _has_key = False
     _resends_children = False
     _path = ""  # the key of the call that has made it, unless its parent is a plain root
@@ -247,8 +245,6 @@ class Job(Generic[J]):
         is_plain = timeout is None and type(queue) is str and (name is None or type(name) is str)
         if is_plain and (handle := flow.finished_call(self, queue, data, name)):
             return handle._returning(kind)
-        if timeout is not None:
-            flow.run.require_waits("the timeout of a call")
         own, trace = self._inherited(options), trace_attributes()
         order = Order.of(
             queue, [data], lambda one: [make_spec(codec, one[0], own, trace)], name, on_failure
@@ -281,7 +277,6 @@ class Job(Generic[J]):
         flow, window = self._workflow("job.map"), 0
         if concurrency is not None:
             window = _checks.whole(concurrency, "concurrency", 1)
-            flow.run.require_waits("the concurrency of a map")
         if isinstance(items, Mapping):
             warnings.warn("items is a dict, so only its keys become jobs", stacklevel=2)
         own, trace = self._inherited(options), trace_attributes()
@@ -326,7 +321,6 @@ class Job(Generic[J]):
             raise wrong_type("function", function, "a function without arguments")
         if attempts != 1:
             attempts = _checks.whole(attempts, "attempts", 1)
-            flow.run.require_waits("the attempts of a step")
         if returns is None:
             returns = return_type(function) if self._is_typed else Any
         return flow.step(name, function, attempts, checked_type(returns, "returns"))
@@ -334,8 +328,7 @@ class Job(Generic[J]):
     def sleep(self, duration: Duration, *, name: str | None = None) -> Any:
         """Waits without holding a worker. In an `async def` handler, await it.
 
-        Calls and other branches go on meanwhile. Below feature level 8, it first waits for them.
-        A negative duration ends at once.
+        Calls and other branches go on meanwhile. A negative duration ends at once.
 
         name: as for call; default: "sleep". Sleeps in concurrent tasks need names.
         """
@@ -347,7 +340,7 @@ class Job(Generic[J]):
         when: a duration, or a datetime with a time zone. The cluster's clock decides.
         name: as for call; default: "timer".
         """
-        return self._with_waits("job.timer").timer(at_or_after(when, "when"), name)
+        return self._workflow("job.timer").timer(at_or_after(when, "when"), name)
 
     def receive(self, name: str, *, timeout: Duration | None = None) -> Handle:
         """Returns a Handle for the data of the next message with this name. See Client.send.
@@ -358,7 +351,7 @@ class Job(Generic[J]):
         timeout: then the handle raises ReceiveTimeout.
         """
         limit = None if timeout is None else after(timeout, "timeout")
-        return self._with_waits("job.receive").receive(checked_name(name), limit)
+        return self._workflow("job.receive").receive(checked_name(name), limit)
 
     def first(self, *handles: Handle, name: str | None = None) -> Any:
         """Waits for the handle that ends first, even by failing, and returns that Handle.
@@ -368,7 +361,7 @@ class Job(Generic[J]):
 
         name: as for call; default: "first".
         """
-        flow = self._with_waits("job.first")
+        flow = self._workflow("job.first")
         if not handles:
             raise ValueError("job.first needs at least one handle")
         own = []
@@ -384,7 +377,7 @@ class Job(Generic[J]):
         The job keeps its id, key, parent and unread messages. As a return does, it first waits for
         unfinished calls.
         """
-        flow = self._with_waits("job.restart")
+        flow = self._workflow("job.restart")
         if self._follow_ups:
             raise RuntimeError("job.restart would drop the job's follow-ups; use job.call for them")
         flow.restart(encode_data(self._codec, data))
@@ -398,7 +391,7 @@ class Job(Generic[J]):
         Client.enqueue, and up to 64 KiB. The last call counts, from the next step or wait on. Such
         a job ends as "failed" where another would be buried.
         """
-        flow = self._with_waits("job.on_abort")
+        flow = self._workflow("job.on_abort")
         message = to_message(FollowUp(queue, data, **options), "on_abort", self._codec)
         check_queue(message.queue)
         check_job(message.job)
@@ -408,7 +401,7 @@ class Job(Generic[J]):
 
     def patched(self, name: str) -> bool:
         """False if this job passed this point before the code had the call. Replays agree."""
-        flow = self._with_waits("job.patched")
+        flow = self._workflow("job.patched")
         return flow.patched(checked_name(rules.PATCH_PREFIX + checked_name(name)))
 
     def defer(self, function: Callable[[], Any]) -> None:
@@ -443,15 +436,9 @@ class Job(Generic[J]):
     def _flow_at_end(self) -> Flow | None:
         """Patches and messages count even if the handler has used no step."""
         rows = self._history
-        has_messages = self._allows_unread_rows and rows is not None and bool(rows.messages)
-        if self._flow is None and self._store and (has_messages or (rows and rows.patches)):
+        if self._flow is None and self._store and rows and (rows.messages or rows.patches):
             self._flow = Flow(self)
         return self._flow
-
-    def _with_waits(self, method: str) -> Flow:
-        flow = self._workflow(method)
-        flow.run.require_waits(method)
-        return flow
 
     def _end_with(self, ending: Any) -> None:
         self._ending = ending
@@ -562,8 +549,6 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         parent_id=message.parent_id or None,
         step_name=message.step or None,
     )
-    job._allows_waits = message.allows_waits
-    job._allows_unread_rows = message.allows_unread_rows
     job._has_key = bool(message.dedup_key)
     if count := message.step_count:
         job._handed = list(message.steps), message.steps_offset, count, message.log_micros

@@ -11,7 +11,7 @@ from .._model._limits import CHILDREN_MAX
 from .._model._protocol import COMPLETE_SUSPEND, messages
 from ._caught import Caught
 from ._child_calls import Calls
-from ._outcomes import Bury
+from ._outcomes import Bury, or_postponed
 from ._paths import Paths
 from ._run import Run, text_row
 from ._step_rows import ATTEMPT, CANCEL, FIRED, NOTE, SLEEP, TIMER
@@ -54,8 +54,7 @@ class Journal:
     @property
     def may_have_news(self) -> bool:
         run = self._run
-        has_rows = run.pending or self._caught.has_unstored or not self.is_idle
-        return run.allows_waits and bool(has_rows or run.live)
+        return bool(run.pending or run.live or self._caught.has_unstored or not self.is_idle)
 
     def flush(self, *, starts: bool = False, reads: bool = False) -> None:
         """Blocks until the pending rows are stored. A failure becomes the run's signal.
@@ -67,7 +66,7 @@ class Journal:
         starts = starts and not run.uncommitted
         with self._sending:
             with run.lock:
-                starts = starts and run.allows_waits and not (run.signal or self._paths.skipped())
+                starts = starts and not (run.signal or self._paths.skipped())
                 fields = self._start() if starts else {}
                 rows, run.pending = run.pending + self._caught.take_rows(), []
             *earlier, last = _batches(rows)
@@ -103,13 +102,13 @@ class Journal:
                 for row in request.steps:
                     history.append(row)
         if isinstance(outcome, HoldfastError):
-            error, self._has_failed = outcome, True
+            error, self._has_failed = or_postponed(outcome), True
             run.signal = run.signal or (lambda: error)
 
     def _must_read(self, request: Any, count: int) -> bool:
         """Whether the order of results depends on rows or times that only the server knows."""
         history = self._history
-        return self._run.allows_waits and (
+        return (
             count != len(history.rows) + len(request.steps)
             or any(row.kind in (TIMER, ATTEMPT) for row in request.steps)
             or not history.timers.keys() <= history.closed
@@ -170,7 +169,7 @@ class Journal:
             # now wait for it still count toward its limit.
             reached = {step for calls in self._calls for step in calls.steps}
             del new[max(len(new) - len(self._history.open.keys() - reached), 0) :]
-        opened = len(self._history.open if self._run.allows_waits else again)
+        opened = len(self._history.open)
         # The server checks only one round, so it would run the earlier rounds in vain.
         if unsent and (rows := len(self._history.rows) + opened + 2 * unsent) > _ROWS_MAX:
             why = (
@@ -202,8 +201,10 @@ class Journal:
             for part in (wait.candidates if isinstance(wait, First) else [wait])
         ]
         self._note_receives(waits)
-        if not run.allows_waits or self._is_lone_sleep(waits):
-            return self._plain_suspension(waits)
+        if sleep := self._lone_sleep(waits):
+            row = messages.Step(kind=SLEEP, name=sleep.name, **sleep.when)
+            steps = [*run.pending, row]
+            return messages.CompleteRequest(mode=COMPLETE_SUSPEND, steps=steps, delay=row.delay)
         fields = self._start(resends=run.job._resends_children)
         if cancels_strays:
             known = {step for calls in self._calls for step in calls.steps}
@@ -221,7 +222,7 @@ class Journal:
         return messages.CompleteRequest(mode=COMPLETE_SUSPEND, wait=wait, steps=steps, **fields)
 
     def _rows_until_wake(self, waits: list[Wait], total: int, for_all: bool) -> int:
-        """0 stands for all `total` open children. Only that keeps the job on older workers."""
+        """0 stands for all `total` open children."""
         has_window = any(calls.window and calls.unsent for calls in self._calls)
         if has_window or any(isinstance(wait, Receive) for wait in waits):
             return 1
@@ -239,25 +240,12 @@ class Journal:
         if text != self._history.notes.get(rules.RECEIVES_NOTE, ""):
             self._run.pending.append(text_row(NOTE, rules.RECEIVES_NOTE, text))
 
-    def _is_lone_sleep(self, waits: list[Wait]) -> bool:
+    def _lone_sleep(self, waits: list[Wait]) -> Timer | None:
+        """A sleep with nothing beside it takes one row, where a timer takes two."""
         if len(waits) != 1 or not isinstance(sleep := waits[0], Timer) or self._history.open:
-            return False
+            return None
         unfinished = [wait for wait in self._run.live if wait.position() is None]
-        return sleep.is_sleep and not sleep.is_started and unfinished == waits
-
-    def _plain_suspension(self, waits: list[Wait]) -> Any:
-        """The forms of feature level 7: for all children, or else for one sleep."""
-        children = self._children(resends=True)
-        request = messages.CompleteRequest(
-            mode=COMPLETE_SUSPEND, children=children, steps=self._run.pending
-        )
-        sleeps = [wait for wait in waits if isinstance(wait, Timer)]
-        if len(sleeps) + bool(children) > 1:
-            self._run.warn("workflow_needs_upgrade", f"The sleep {sleeps[-1].name!r} starts late.")
-        if sleeps and not children:
-            row = request.steps.add(kind=SLEEP, name=sleeps[0].name, **sleeps[0].when)
-            request.delay.CopyFrom(row.delay)
-        return request
+        return sleep if sleep.is_sleep and not sleep.is_started and unfinished == waits else None
 
 
 def _batches(rows: list[Any]) -> list[list[Any]]:

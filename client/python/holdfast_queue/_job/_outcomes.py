@@ -23,10 +23,13 @@ from typing import Any, Callable
 
 from .._model import _rules as rules
 from .._model._durations import Duration, describe, seconds
+from .._model._errors import needs_upgrade
 from .._model._forks import jitter
 from .._model._limits import DELAY_MAX_S, HOLD_MAX_S
 
 log = logging.getLogger("holdfast_queue")
+
+_POSTPONED_S = 30.0
 
 # The HandlerWatch of the running handler, or None. Its module imports this one.
 running_watch = contextvars.ContextVar[Any]("holdfast_watch", default=None)
@@ -87,8 +90,8 @@ class Retry(Outcome):
         self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
 
 
-class Return(Outcome):
-    """The older form of Snooze, and its base class. Its first argument is a message."""
+class Snooze(Outcome):
+    """The job goes back without a failure, and is ready again after `delay`."""
 
     delay = 0.0
     hold_queue = 0.0
@@ -96,11 +99,11 @@ class Return(Outcome):
 
     def __init__(
         self,
-        message: str = "",
-        *,
         delay: Duration = 0,
+        *,
         hold_queue: Duration = 0,
         hold_group: Duration = 0,
+        message: str = "",
     ) -> None:
         super().__init__(message)
         self.__context__ = sys.exc_info()[1]  # as in Retry
@@ -108,23 +111,13 @@ class Return(Outcome):
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), HOLD_MAX_S)
         self.hold_group = min(seconds(hold_group, "hold_group"), HOLD_MAX_S)
 
-
-class Snooze(Return):
-    """The job goes back without a failure, and is ready again after `delay`."""
-
-    def __init__(
-        self,
-        delay: Duration = 0,
-        *,
-        hold_queue: Duration = 0,
-        hold_group: Duration = 0,
-        message: str = "",
-    ) -> None:
-        super().__init__(message, delay=delay, hold_queue=hold_queue, hold_group=hold_group)
-
     def __reduce__(self) -> tuple[Any, ...]:
         """By default, a copy would get the message as its delay."""
         return type(self), (), {**vars(self), "args": self.args}
+
+
+class Postponed(Snooze):
+    """Replaces an error that only an upgrade of the servers can mend, which is no job's fault."""
 
 
 class Bury(Outcome):
@@ -160,7 +153,7 @@ class HandlerCancelled(Exception):
     """Takes the place of a return that came after a cancellation: the work may be unfinished."""
 
 
-_PRECEDENCE = (Bury, Retry, Return, Skip)
+_PRECEDENCE = (Bury, Retry, Snooze, Skip)
 
 
 def as_outcome(value: Any) -> Outcome | None:
@@ -194,6 +187,15 @@ def leaves(error: BaseException) -> list[BaseException]:
     return [one for one in tree(error) if not _is_group(one)]
 
 
+def or_postponed(error: BaseException) -> BaseException:
+    """Returns the error itself, unless all its parts only ask for an upgrade."""
+    parts = leaves(error)
+    if not parts or not all(map(needs_upgrade, parts)):
+        return error
+    why = f"it waits for an upgrade of the servers, and runs again in {describe(_POSTPONED_S)}"
+    return Postponed(_POSTPONED_S, message=f"{why}: {parts[0]}")
+
+
 def _is_from_task_group(error: BaseException) -> bool:
     """The groups of asyncio, anyio and trio differ from others only in their messages."""
     messages = (one.message for one in tree(error) if _is_group(one))
@@ -206,7 +208,7 @@ def decisive(errors: Sequence[BaseException]) -> BaseException:
     A Skip from a task group becomes an error, because the group has cancelled its other tasks.
     """
     outcomes = []
-    for error in errors:
+    for error in map(or_postponed, errors):
         parts = leaves(error)
         if not all(isinstance(part, _PRECEDENCE) for part in parts):
             return error
@@ -237,11 +239,11 @@ class Verdict:
 
     @property
     def hold(self) -> float:
-        return self.error.hold_queue if isinstance(self.error, (Retry, Return)) else 0.0
+        return self.error.hold_queue if isinstance(self.error, (Retry, Snooze)) else 0.0
 
     @property
     def hold_group(self) -> float:
-        return self.error.hold_group if isinstance(self.error, (Retry, Return)) else 0.0
+        return self.error.hold_group if isinstance(self.error, (Retry, Snooze)) else 0.0
 
 
 @dataclass(frozen=True)
@@ -282,7 +284,7 @@ def verdict_of(error: BaseException | None, stopping: bool) -> Verdict:
         return Verdict("done")
     if isinstance(error, Retry):
         return Verdict("failed", error.delay, error)
-    if isinstance(error, Return):
+    if isinstance(error, Snooze):
         return Verdict("returned", error.delay, error)
     if isinstance(error, Bury):
         return Verdict("buried", None, error, error._is_exhausted)

@@ -14,13 +14,23 @@ from collections.abc import Iterable, Iterator
 from types import FrameType, FunctionType, TracebackType
 
 from ._failures import attach_report, describe_error, message_of
-from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Return, Skip, Suspended, tree
+from ._outcomes import (
+    Bury,
+    HandlerCancelled,
+    Outcome,
+    Postponed,
+    Retry,
+    Skip,
+    Snooze,
+    Suspended,
+    tree,
+)
 
 # clear() would close such a frame if it is only suspended, as a connection's reader is after it has
 # passed an error on to a handler.
 _RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 # All that a verdict depends on.
-_KINDS = (Retry, Return, Bury, Skip, Outcome, HandlerCancelled, asyncio.CancelledError)
+_KINDS = (Retry, Postponed, Snooze, Bury, Skip, Outcome, HandlerCancelled, asyncio.CancelledError)
 _FACTS = ("delay", "hold_queue", "hold_group", "_is_exhausted")
 _ORIGINAL = "_holdfast_original"
 
@@ -70,8 +80,8 @@ def summary_of(error: BaseException, *, keeps_original: bool) -> BaseException:
     if isinstance(error, Suspended):
         return error
     kind = next((one for one in _KINDS if isinstance(error, one)), Exception)
-    if kind is Return:  # It leaves no record.
-        summary: BaseException = Return(message_of(error))
+    if issubclass(kind, Snooze):  # It leaves no record.
+        summary: BaseException = kind(message=message_of(error))
     else:
         report = describe_error(error)
         summary = kind(report["message"])

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, Protocol
 
 from .._model import _rules as rules
 from .._model._codecs import PLAIN_JSON
-from .._model._errors import HoldfastError, too_old
+from .._model._errors import HoldfastError
 from .._model._protocol import messages
 from ._outcomes import Suspended
 from ._results import TEXT, decode_result
@@ -31,7 +31,7 @@ class Store(Protocol):
     """A run's way to the server. Its methods block, and return their errors."""
 
     def add(self, job: Job, request: Any) -> int | HoldfastError:
-        """Sends an AddStepsRequest. Returns the job's number of rows, or 0 below level 8."""
+        """Sends an AddStepsRequest. Returns the job's number of rows."""
 
     def read(self, job: Job, offset: int) -> Any:
         """Returns one ListStepsResponse with all rows from `offset` on, or a HoldfastError."""
@@ -74,7 +74,6 @@ class Run:
         self.lock = threading.RLock()
         self.history = job._history or History()
         self.codec = job._codec
-        self.allows_waits = job._allows_waits
         self.watch = job._watch
         self.signal: Callable[[], BaseException] | None = None
         self.has_ended = self.is_interrupted = self.has_outer_transaction = False
@@ -105,10 +104,6 @@ class Run:
     def warn(self, code: str, detail: str) -> None:
         if self.watch is not None:
             self.watch.warn(code, detail)
-
-    def require_waits(self, feature: str) -> None:
-        if not self.allows_waits:
-            raise too_old(f"{feature}, which needs feature level 8")
 
     def stop(self, signal: Callable[[], BaseException]) -> NoReturn:
         """Ends the run. The first signal counts."""

@@ -29,7 +29,7 @@ from ._outcomes import Suspended
 from ._probes import works
 from ._run import Run
 from ._step_history import Position
-from ._waits import AFTER_ALL, AT_ONCE, Wait
+from ._waits import AFTER_ALL, Wait
 
 _ITERATIONS_MAX = 50  # of the loop, for one result to pass through nested tasks
 _SCAN_MAX = 100  # callbacks; a busier loop counts as busy with this run
@@ -154,8 +154,6 @@ class Scheduler:
 
     def _queue(self, future: asyncio.Future[None], wait: Wait) -> None:
         if (position := wait.position()) is not None:
-            # Workers of 0.3.0 may share the job, and they go by the order of the tasks.
-            position = position if self._run.allows_waits else AT_ONCE
             heapq.heappush(self._due, (position, next(self._numbers), future))
 
     def wake(self) -> None:
@@ -206,7 +204,7 @@ class Scheduler:
     def _poll(self) -> None:
         """A long step must not hold up the children, timers and messages of other branches."""
         run, job = self._run, self._run.job
-        if not run.allows_waits or not self._journal.is_idle or time.monotonic() < self._poll_at:
+        if not self._journal.is_idle or time.monotonic() < self._poll_at:
             return
 
         def poll(job: object) -> None:  # The argument keeps the job.

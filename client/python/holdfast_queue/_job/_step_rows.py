@@ -66,7 +66,7 @@ class StepInfo:
     """One row of a job's steps. The first "value", "end" or "sleep" of a name counts.
 
     kind: "value" from job.step, "call" and "end" for a child, "sleep", or "reset", after which the
-    earlier rows of that name no longer count. Feature level 8 adds "error", "timer", "fired",
+    earlier rows of that name no longer count. There are also "error", "timer", "fired",
     "choice", "cancel", "attempt", "note", "message", "restart" and "on_abort".
     result, result_lost: for "value", "end" and "message", as in JobInfo. queue: for "call".
     child_id, outcome: for "end": "done", "failed", "cancelled" or "expired".

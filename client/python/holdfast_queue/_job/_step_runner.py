@@ -20,7 +20,7 @@ from ._caught import Caught, Failure, misled
 from ._failures import describe_error
 from ._journal import Journal
 from ._loop import outcome_of, start_task
-from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Suspended
+from ._outcomes import Bury, HandlerCancelled, Outcome, Retry, Suspended, or_postponed
 from ._paths import BRANCH_GRACE_S, Paths
 from ._results import JSON, decode_result, encode_result
 from ._run import Run, inside_step, text_row
@@ -300,6 +300,8 @@ class StepRunner:
         if job._notice_stop() or job.cancelled.is_set():
             self._run.is_interrupted = True
             raise error
+        if (postponed := or_postponed(error)) is not error:  # The handler must not undo anything.
+            self._run.stop(lambda: postponed)
         is_verdict = isinstance(error, Outcome) and not isinstance(error, Retry)
         return not is_verdict and len(self._history.attempts.get(name, ())) + 1 < attempts
 

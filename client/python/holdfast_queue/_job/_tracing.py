@@ -7,7 +7,7 @@ import importlib
 from collections.abc import Iterator
 from typing import Any, Callable
 
-from ._outcomes import Return, Skip, Suspended
+from ._outcomes import Skip, Snooze, Suspended
 
 
 def _optional(name: str) -> Any:
@@ -76,7 +76,7 @@ def _span(job: Any) -> Iterator[None]:
         with _trace.use_span(span, end_on_exit=True):
             try:
                 yield
-            except (Return, Skip, Suspended) as outcome:  # They must not mark the span as an error.
+            except (Snooze, Skip, Suspended) as outcome:  # They must not mark the span as an error.
                 harmless = outcome
     finally:
         _context.detach(token)

@@ -35,7 +35,6 @@ class HoldfastError(Exception):
     job_id: int | None = None
     _is_from_node = False  # It came with Holdfast's ErrorInfo.
     _is_foreign = False  # Something other than Holdfast has responded.
-    _may_be_old = False  # It looks foreign, but an old node reports an unknown method like this.
     _why = ""  # the end of the message, if the client has given up its retries
 
     def __init__(
@@ -131,13 +130,10 @@ def from_status(status: Any) -> HoldfastError:
     return error
 
 
-def too_old(feature: str, effect: str = "") -> HoldfastError:
-    return HoldfastError(
-        f"the server is too old for {feature}, so {effect or 'nothing was done'}; upgrade it",
-        reason="SERVER_TOO_OLD",
-        code="UNIMPLEMENTED",
-        outcome_known=not effect,
-    )
+def needs_upgrade(error: BaseException) -> bool:
+    """Whether the call can succeed only after an upgrade of the servers or of their level."""
+    reasons = ("SERVER_TOO_OLD", "FEATURE_LEVEL_TOO_LOW")
+    return isinstance(error, HoldfastError) and error.reason in reasons
 
 
 def add_history_hint(error: HoldfastError, with_finished: bool = True) -> None:

@@ -5,10 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from ._checks import UINT64_MAX, text, whole
-from ._errors import HoldfastError, too_old
-
-# An older node ignores the key, and reports one of these fields as missing.
-_ID_FIELDS = ("job_id", "job_ids", "target")
 
 
 def name_job(
@@ -28,9 +24,3 @@ def name_job(
     if not key["dedup_key"]:
         raise ValueError("dedup_key is empty; pass the key that the job was enqueued with")
     return {"key": key}
-
-
-def check_knows_keys(name: dict[str, Any], error: HoldfastError) -> None:
-    """Raises SERVER_TOO_OLD if the error shows that the node has ignored a key."""
-    if "key" in name and error.reason == "INVALID_FIELD" and error.field in _ID_FIELDS:
-        raise too_old("naming a job by its dedup key") from None

@@ -74,7 +74,7 @@ class Choice(Kind):
 
     def to_field(self, value: Any, name: str) -> int:
         number = one_of(value, name, self.words)
-        return 0 if self.words[number - 1] == "auto" else number  # An older server knows 0 too.
+        return 0 if self.words[number - 1] == "auto" else number  # Version 0.5.0 knows only 0.
 
     def from_field(self, field: Any) -> str:
         return dict(enumerate(self.words, 1)).get(field, self.words[self.default])

@@ -56,7 +56,7 @@ def _spec(codec: Codec, data: Any, fields: dict[str, Any], trace: Mapping[str, s
         trace = {name: text for name, text in trace.items() if name not in typed}
         fields = {**fields, "attributes": {**trace, **fields.get("attributes", {})}}
     if (at := fields.get("run_at")) is not None:
-        # Older servers know only the delay.
+        # The server prefers run_at. The delay lets check_job reject a time that is too far ahead.
         fields = {**fields, "run_at": to_proto(at), "delay": to_proto(max(at - time.time(), 0))}
     return messages.JobSpec(body=encode(codec, data), **fields)
 

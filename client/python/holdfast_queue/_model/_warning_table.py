@@ -264,11 +264,6 @@ WARNING_KINDS = {
         " errors. A handler that depends on them can take another path, and do its work "
         "twice. Race with first instead of select or anyOf. Catch such an error inside "
         "its step, and return a value that describes it."),
-    "workflow_needs_upgrade": WarningKind(
-        False, False, False,
-        "Below feature level 8, a workflow can repeat a failure that it has handled, and "
-        "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast "
-        "cluster upgrade`."),
     "retry_keeps_failure": WarningKind(
         False, False, False,
         "The handler has acted on a step's error, so the next attempt gets the same error"
@@ -360,11 +355,6 @@ WARNING_KINDS = {
         False, False, False,
         "A pending job was neither released nor cancelled, so it will run, also after a "
         "rollback. Cancel the job when its transaction rolls back."),
-    "pending_unsupported": WarningKind(
-        False, True, False,
-        "The cluster is below feature level 8, so a job that is enqueued in a transaction"
-        " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster "
-        "upgrade`, or use the outbox."),
     "result_polled_in_transaction": WarningKind(
         False, True, False,
         "A transaction is polling the result of its own task, so the task will run before"

@@ -21,10 +21,10 @@ from ._giving_up import Cause, given_up
 from ._grpc_use import using_grpc
 from ._latency import Latency
 from ._nodes import Node, Nodes
-from ._old_servers import IN_EVERY_RELEASE, new_field_in, probe_for, rejection_of
 from ._overlap import OVERLAPPED, Copy, Overlap, usual_time
 from ._request_slots import RequestSlot, new_request_id
 from ._routes import ROUTED, key_of, read_hint
+from ._server_level import NODE_INFO, OLDEST_LEVEL
 from ._statuses import foreign, from_grpc
 
 _PAUSE_MIN_S = 0.05
@@ -68,14 +68,6 @@ def _is_busy(error: HoldfastError) -> bool:
 def _is_fault_of_node(error: HoldfastError) -> bool:
     passes = error.retryable and not isinstance(error, QueueFull) and not _is_busy(error)
     return passes or error.code in _DOUBTFUL_CODES
-
-
-def _may_be_old(response: Any) -> bool:
-    return isinstance(response, HoldfastError) and response._may_be_old
-
-
-def _until(deadline: float) -> float:
-    return max(deadline - time.monotonic(), 0.001)
 
 
 def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
@@ -126,6 +118,7 @@ class Calls:
         wait_for_room: bool = True,
         maybe_done: bool = False,
         cause: Cause | None = None,
+        level: int = OLDEST_LEVEL,
     ) -> Any:
         """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
 
@@ -134,6 +127,7 @@ class Calls:
         wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
         maybe_done: an earlier attempt with this request id may have been executed.
         cause: shared with earlier calls that this one has waited for.
+        level: the feature level that the request needs, if a node without it would ignore a field.
 
         To pass one request several times, `identify` it first. Otherwise its id is released here.
         """
@@ -147,6 +141,7 @@ class Calls:
                 wait_for_room=wait_for_room,
                 maybe_done=maybe_done,
                 cause=cause,
+                level=level,
             )
         except HoldfastError as error:
             error.__traceback__ = None  # A cycle through its frames would keep the caller's too.
@@ -165,6 +160,7 @@ class Calls:
         wait_for_room: bool,
         maybe_done: bool,
         cause: Cause | None,
+        level: int,
     ) -> Any:
         method = METHODS[name]
         repeatable = method.repeatable
@@ -180,7 +176,7 @@ class Calls:
             if repeatable and self.nodes.can_leave(node):
                 limit = latency.limit(share, limit)
             try:
-                node, error, had_copies = self._try(node, method, request, max(limit, 0.001))
+                node, error, had_copies = self._try(node, method, request, max(limit, 0.001), level)
             except HoldfastError as unsent:  # The client is closed, or has no token.
                 raise _final(unsent, maybe_done) from unsent.__cause__
             maybe_done = maybe_done or had_copies
@@ -216,17 +212,19 @@ class Calls:
             if self._closed.wait(wait):
                 raise closed(outcome_known=not maybe_done)
 
-    def _try(self, node: Node, method: Any, request: Any, limit: float) -> tuple[Node, Any, bool]:
+    def _try(
+        self, node: Node, method: Any, request: Any, limit: float, level: int
+    ) -> tuple[Node, Any, bool]:
         """One attempt, with copies at other nodes if it stays silent.
 
-        Returns the deciding node, its response or error, and whether the first node was silent.
+        Returns the deciding node, its response or error, and whether a silent node may have got it.
         """
         others = self.nodes.other_than(node) if method.name in OVERLAPPED else []
         patience = self.nodes.writes.limit(usual_time(request)) if others else limit
         if 2 * patience > limit:
-            return node, self._attempt(node, method, request, limit), False
+            return node, self.attempt(node, method, request, limit, level), False
         sent = time.monotonic()
-        outcome = self._attempt(node, method, request, patience)
+        outcome = self.attempt(node, method, request, patience, level)
         is_temporary = isinstance(outcome, HoldfastError) and outcome.retryable
         # The code does not show the silence, because a node may end a call at its deadline itself.
         if not is_temporary or not 0.9 * patience <= time.monotonic() - sent < limit:
@@ -234,16 +232,17 @@ class Calls:
         self.nodes.doubt(node)
 
         def attempt(copy: Copy, timeout: float) -> Any:
-            return self._attempt(copy.node, method, request, timeout, copy)
+            return self.attempt(copy.node, method, request, timeout, level, copy=copy)
 
-        nodes = others if len(others) > 1 else [*others, node]
+        asked = [*others, node]
+        nodes = others if len(others) > 1 else asked
         try:
             node, outcome = Overlap(nodes, attempt, patience, sent + limit).run()
         except RuntimeError:  # The interpreter is exiting, or has no more threads.
             self.nodes.writes.timed_out(limit)  # The next attempts then need no copies.
         if not isinstance(outcome, HoldfastError):
             self.nodes.use(node)
-        return node, outcome, True
+        return node, outcome, any(one.level.known for one in asked)
 
     def stream_for(self, request: Any) -> EnqueueStream | None:
         """An open stream to the node that would get this enqueue. Only for one thread at a time.
@@ -252,19 +251,35 @@ class Calls:
         """
         routes = self.nodes.routes
         node = (routes and routes.peek(request.queue)) or self.nodes.current
-        if new_field_in("Enqueue", request, node.level):
-            return None
         return node.shortcut.stream_for(request.queue)
 
-    def lacks_waits(self, node: Node, timeout: float) -> bool:
-        """Whether the node is certainly too old for WaitForJob."""
-        method = METHODS["WaitForJob"]
-        response = self._attempt(node, method, method.request(), timeout)
-        return isinstance(response, HoldfastError) and response.code == "UNIMPLEMENTED"
-
-    def attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+    def attempt(
+        self,
+        node: Node,
+        method: Any,
+        request: Any,
+        timeout: float,
+        level: int = OLDEST_LEVEL,
+        *,
+        copy: Copy | None = None,
+    ) -> Any:
         """Returns the response or an error. It neither retries nor notifies the listener."""
-        return self._attempt(node, method, request, timeout)
+        if node.level.lacks(level) and method is not NODE_INFO:
+            deadline = time.monotonic() + timeout
+            if error := self.check_level(node, timeout, copy, level):
+                return error
+            timeout = max(deadline - time.monotonic(), 0.001)
+        return self._exchange(node, method, request, timeout, copy)
+
+    def check_level(
+        self, node: Node, timeout: float, copy: Copy | None, level: int = OLDEST_LEVEL
+    ) -> HoldfastError | None:
+        """Asks the node once. Returns None if it may get calls and streams."""
+        info = self._exchange(node, NODE_INFO, NODE_INFO.request(), timeout, copy)
+        error = node.level.check(info, level)
+        if error is not None and error.reason == "SERVER_TOO_OLD":
+            self.nodes.move_from(node)  # The next call may find an upgraded node.
+        return error
 
     def _latency_of(self, method: Any, request: Any) -> Latency:
         if method.takes_wait and request.wait.ByteSize():
@@ -290,34 +305,6 @@ class Calls:
         if routes is not None and (hint := read_hint(call.initial_metadata())):
             routes.learn(key_of(method.name, request, hint.shards), hint)
         return answer
-
-    def _attempt(
-        self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None = None
-    ) -> Any:
-        """Returns the response or an error, which is UNIMPLEMENTED only if the node is old."""
-        deadline = time.monotonic() + timeout
-        while field := new_field_in(method.name, request, node.level):
-            name, level = field
-            probe = probe_for(level)
-            response = self._attempt(node, probe, probe.request(), timeout, copy)
-            if rejection := rejection_of(name, level, response):
-                return rejection
-            node.level, timeout = max(node.level, level), _until(deadline)
-        response = self._exchange(node, method, request, timeout, copy)
-        if not _may_be_old(response) or method.name in IN_EVERY_RELEASE:
-            return response
-        # A proxy without a route gives the same status as an old node, but for every method.
-        probe = METHODS["GetNodeInfo"]
-        info = self._exchange(node, probe, probe.request(), _until(deadline), copy)
-        if isinstance(info, HoldfastError) and not info._is_from_node:
-            return response
-        if method.repeatable:
-            response = self._exchange(node, method, request, _until(deadline), copy)
-        if _may_be_old(response):
-            node.answered()
-            message = f"{node.endpoint} is too old for {method.name}; upgrade it"
-            return HoldfastError(message, code="UNIMPLEMENTED")
-        return response
 
     def _exchange(
         self, node: Node, method: Any, request: Any, timeout: float, copy: Copy | None

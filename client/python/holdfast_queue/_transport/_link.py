@@ -16,9 +16,10 @@ import grpc
 from .._model import _real_time as time
 from .._model._errors import HoldfastError, Unavailable
 from .._model._protocol import DISCONNECT_EXPIRE, METHODS, messages
+from ._calls import Calls
 from ._grpc_use import using_grpc
-from ._latency import Latency
 from ._nodes import Node
+from ._overlap import Copy
 from ._routes import Hint, read_hint
 from ._sockets import can_use_sockets
 from ._statuses import foreign, from_grpc
@@ -41,15 +42,15 @@ class Link:
     Leases outlive the stream, so a broken connection hands no running job to another worker.
     """
 
-    def __init__(self, node: Node, latency: Latency, metadata: tuple[tuple[str, str], ...]) -> None:
+    def __init__(self, node: Node, calls: Calls, metadata: tuple[tuple[str, str], ...]) -> None:
         self.node = node
         self._moves = node.moves
         self.follows = False  # It stops pushing, in order to move to the leader or to gRPC.
-        self._latency = latency
+        self._calls, self._latency = calls, calls.nodes.reads
+        self._check = Copy(node)  # lets cancel() end the check of the node's level
         self._metadata = metadata
         self.credits = 0  # unused ones; its owner keeps count
         self.health = (0, False)  # as last reported; a new stream counts as healthy
-        self.can_skip = self.adds_steps = False  # until the server says so
         self.stream_key = b""  # for ReportLeases, if the server sends one
         self.skipped: list[str] = []  # as last sent
         self.answered = False  # the server has taken the subscription
@@ -101,6 +102,7 @@ class Link:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
         first = messages.WorkRequest(subscribe={"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
         try:
+            self._check_level()
             metadata = self.node.authorization + self._metadata
             stream = self._new_stream(first, metadata) if tries_socket else None
             failure = stream and self._read_socket(stream, first, metadata, on_response)
@@ -118,6 +120,15 @@ class Link:
         if failure.code != "OK":
             self.node.failed(failure)
         return failure
+
+    def _check_level(self) -> None:
+        if not self.node.level.lacks():
+            return
+        limit = self._latency.limit(_ANSWER_S)
+        if error := self._calls.check_level(self.node, limit, self._check):
+            if error.code == "DEADLINE_EXCEEDED":
+                self._latency.timed_out(limit)
+            raise error
 
     def _new_stream(self, first: Any, metadata: Any) -> SocketStream | None:
         if not hasattr(select, "poll") or not can_use_sockets(self.node.options):
@@ -310,6 +321,7 @@ class Link:
         with self._lock:
             self._cancelled = True
             call = self._call
+        self._check.cancel()
         if call is not None:
             call.cancel()
         self.close()

@@ -14,12 +14,10 @@ from .._model._errors import from_status
 from .._model._protocol import messages
 from ._link import Link
 from ._nodes import Nodes
-from ._old_servers import new_field_in
 from ._overlap import SILENT_S
 from ._routes import key_of
 
 _ACTIONS = {"Delete": "delete_jobs", "Complete": "complete_job", "AddSteps": "add_steps"}
-_LEVEL_OF_STEPS = 8  # A node that takes steps on the stream knows the fields of this level.
 _REQUEST_BYTES_MAX = 32 << 10  # A message beyond the server's limit would end the stream.
 _HINT_S = 1.0
 _VALUE = messages.Step(kind="STEP_KIND_VALUE").kind
@@ -72,10 +70,9 @@ class LinkCalls:
         link = self._current()
         if link is None or not link.takes_settlements or method not in _ACTIONS:
             return None
-        if method == "AddSteps" and not (link.adds_steps and _is_harmless_twice(request)):
+        if method == "AddSteps" and not _is_harmless_twice(request):
             return None
-        level = max(link.node.level, _LEVEL_OF_STEPS if link.adds_steps else 0)
-        if request.ByteSize() > _REQUEST_BYTES_MAX or new_field_in(method, request, level):
+        if request.ByteSize() > _REQUEST_BYTES_MAX:
             return None
         return link if self._is_direct(link, method, request) else None
 

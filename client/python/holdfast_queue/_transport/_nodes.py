@@ -18,6 +18,7 @@ from ._channel import ChannelOptions, open_channel
 from ._grpc_use import note_channel
 from ._latency import Latency
 from ._routes import Routes
+from ._server_level import ServerLevel
 from ._shortcut import Shortcut
 from ._unary import Unary
 
@@ -33,7 +34,7 @@ class Node:
     def __init__(self, endpoint: str, options: ChannelOptions, is_hinted: bool = False) -> None:
         self.endpoint = endpoint
         self.is_hinted = is_hinted  # Another node has named it as a leader.
-        self.level = 0  # A feature level that it is known to have.
+        self.level = ServerLevel(endpoint)
         self.probed_at = 0.0  # when it last responded to the probe of a quiet Work stream
         self.shortcut = Shortcut(endpoint, options)
         self.options = options
@@ -55,6 +56,7 @@ class Node:
                 raise closed()
             if number not in self._poll_connections:
                 self._poll_connections[number] = Node(self.endpoint, self.options)
+                self._poll_connections[number].level = self.level
             return self._poll_connections[number]
 
     def method(self, method: Method, stream: object = None) -> Any:

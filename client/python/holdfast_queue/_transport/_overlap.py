@@ -32,7 +32,7 @@ def usual_time(request: Any) -> float:
 
 
 def _cancelled() -> HoldfastError:
-    return Unavailable("another node has responded first", code="CANCELLED", retryable=True)
+    return Unavailable("the attempt was cancelled", code="CANCELLED", retryable=True)
 
 
 class Copy:

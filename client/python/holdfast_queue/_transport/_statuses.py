@@ -78,6 +78,4 @@ def _from_bare(code: str, message: str, endpoint: str) -> HoldfastError:
         return Unavailable(
             message, reason=reason, code=code, retryable=True, outcome_known=is_unsent
         )
-    error = foreign(endpoint, f"{code}: {message}" if message else code)
-    error._may_be_old = code == "UNIMPLEMENTED" and not message
-    return error
+    return foreign(endpoint, f"{code}: {message}" if message else code)

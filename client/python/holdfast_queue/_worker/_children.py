@@ -33,7 +33,7 @@ from typing import Any, Callable, NoReturn
 from .._client._client import flush_clients
 from .._job._failures import describe_error
 from .._job._job import Job
-from .._job._outcomes import Bury, Retry, Return, Skip
+from .._job._outcomes import Bury, Retry, Skip, Snooze
 from .._job._progress import Pacer, Reported
 from .._job._step_history import History
 from .._model._codecs import Codec
@@ -363,7 +363,7 @@ def _pack(error: BaseException) -> dict[str, Any]:
         pickled = pickle.dumps(error)
     except Exception:
         pickled = b""
-    kind = next((one for one in (Retry, Return, Bury, Skip) if isinstance(error, one)), None)
+    kind = next((one for one in (Retry, Snooze, Bury, Skip) if isinstance(error, one)), None)
     names = ("delay", "hold_queue", "hold_group")
     facts = {name: getattr(error, name) for name in names if hasattr(kind, name)}
     return {"pickled": pickled, "report": describe_error(error), "outcome": kind, "facts": facts}

@@ -3,7 +3,7 @@
     done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
                ▲   │ a full outbox or another limit: a pause, then a new request id
                └───┤
-                   └ refused: the job fails
+                   └ refused: the job fails, or goes back if it needs an upgrade
 
 Each job has its own request, so a rejection cannot affect another job.
 """
@@ -16,9 +16,9 @@ from typing import Any, Callable
 
 from .._job._failures import recorded_name, to_report
 from .._job._job import Job
-from .._job._outcomes import Verdict
+from .._job._outcomes import Verdict, or_postponed, verdict_of
 from .._model import _real_time as time
-from .._model._errors import HoldfastError, lacks_room, too_old
+from .._model._errors import HoldfastError, lacks_room, needs_upgrade
 from .._model._forks import jitter
 from .._model._protocol import messages
 from ._blocked import Blocked
@@ -39,7 +39,7 @@ def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
         fields["follow_ups"] = job._follow_ups.messages
         fields["result"] = job._follow_ups.result_beside(job._result)
         fields["worker"] = recorded_name(worker) if job._needs_result else ""
-    elif verdict.kind == "suspended" and job._allows_waits and job._progress is not None:
+    elif verdict.kind == "suspended" and job._progress is not None:
         fields["progress"] = job._progress._asdict()
     elif verdict.is_exhausted:
         fields["attempts_exhausted"] = True
@@ -49,10 +49,9 @@ def complete_request(job: Job, worker: str, verdict: Verdict = DONE) -> Any:
     return request
 
 
-def may_pass(job: Job, error: HoldfastError) -> bool:
-    """Whether a retry for this job may succeed."""
-    # A job that allows waits shows that the cluster has the level, so its leader will learn it.
-    return error.retryable or (error.reason == "FEATURE_LEVEL_TOO_LOW" and job._allows_waits)
+def may_pass(error: HoldfastError) -> bool:
+    """Whether a retry may succeed. The node that has sent the job is not too old."""
+    return error.retryable or error.reason == "SERVER_TOO_OLD"
 
 
 def _load_of(job: Job, verdict: Verdict) -> str:
@@ -63,8 +62,6 @@ def _load_of(job: Job, verdict: Verdict) -> str:
 
 def after_refusal(error: HoldfastError, what: str = "follow-ups") -> Verdict:
     """The failure of a job whose handler has succeeded."""
-    if error.code == "UNIMPLEMENTED":
-        return Verdict("failed", None, too_old(what))
     error.args = (f"the server refused the job's {what}: {error.args[0]}",)
     return Verdict("failed", None, error)
 
@@ -139,10 +136,12 @@ class Completer:
                 self._on_wait()
         elif error is not None and lacks_room(error):
             self._end(job, Verdict("returned", 0.0), unsent=True)
-        elif error is None or may_pass(job, error) or error.reason in LEASE_ENDED:
+        elif error is None or may_pass(error) or error.reason in LEASE_ENDED:
             self._end(job, verdict, error)
         elif error.reason in BURIED_BY_SERVER:
             self._end(job, Verdict("buried", None, error))
+        elif needs_upgrade(error):
+            self._end(job, verdict_of(or_postponed(error), stopping=False), unsent=True)
         elif verdict.kind == "buried":  # It can do without its steps.
             self._end(job, verdict, unsent=True)
         else:

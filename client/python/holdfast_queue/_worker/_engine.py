@@ -26,9 +26,11 @@ from .._job._outcomes import (
     HandlerCancelled,
     JobTimeout,
     Outcome,
+    Postponed,
     Retry,
-    Return,
+    Snooze,
     Verdict,
+    or_postponed,
     verdict_of,
 )
 from .._job._progress import touch_with_log
@@ -211,7 +213,7 @@ class Engine:
 
     # --- What the feed brings: see Receiver.
 
-    def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
+    def wanted(self) -> tuple[int, list[str]]:
         with self._lock:
             slots = self.slots
             if self._closed is not None or slots == 0:
@@ -219,7 +221,7 @@ class Engine:
             room = slots + self._options.prefetch
             held = len(self._running) + len(self._waiting) + self._runs.waiting
             aside, skipped = 0, []
-            if can_skip and not self._blocked.is_empty:
+            if not self._blocked.is_empty:
                 blocked = self._blocked.counts()
                 # These jobs count against their own queue, and take no room from the others.
                 behind = self._runs.behind(self._blocked.has)
@@ -308,10 +310,10 @@ class Engine:
             self._steps.load(job)
         except HoldfastError as error:
             log.warning("could not read the steps of %r, so it goes back: %s", job, error)
-            self._on_end(job, Return(str(error), delay=_UNREAD_STEPS_DELAY_S))
+            self._on_end(job, Snooze(_UNREAD_STEPS_DELAY_S, message=str(error)))
             return
         if job.cancelled.is_set():
-            self._on_end(job, Return())
+            self._on_end(job, Snooze())
         else:
             self._launch(run)
 
@@ -453,7 +455,7 @@ class Engine:
 
     def _summarize(self, call: Job, job: Job, error: BaseException) -> BaseException:
         """Logs a failure while error trackers can still read the variables of its frames."""
-        run = self._running.get(call.key)
+        run, error = self._running.get(call.key), or_postponed(error)
         if run is not None and not run.why and not isinstance(error, Outcome):
             job._was_logged = self._verdict(run, error).kind == "failed"
             if job._was_logged:
@@ -462,7 +464,7 @@ class Engine:
         return summary_of(error, keeps_original=self._options.on_event is not None)
 
     def _on_end(self, job: Job, error: BaseException | None) -> None:
-        run = self._running.get(job.key) if isinstance(error, Return) else None
+        run = self._running.get(job.key) if isinstance(error, Snooze) else None
         if run is not None and run.why == "timeout":
             self._warnings.warn("snooze_after_timeout", job.queue)
         with self._lock:
@@ -574,7 +576,7 @@ class Engine:
         with self._lock:
             self._counts["lost" if kind in ("lease_lost", "cancelled") else kind] += 1
         listener, level = self._options.on_event, logging.DEBUG
-        if kind in ("lease_lost", "buried"):
+        if kind in ("lease_lost", "buried") or isinstance(error, Postponed):
             level = logging.WARNING
         if listener is None and not log.isEnabledFor(level):
             return

@@ -45,7 +45,7 @@ _LARGE_BODY_BYTES = 256 << 10
 class Receiver(Protocol):
     """What the worker does with what comes. Called from the threads of a Feed."""
 
-    def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
+    def wanted(self) -> tuple[int, list[str]]:
         """How many more jobs fit, with none on their way, and the queues to take none from."""
 
     def health(self) -> tuple[int, bool]:
@@ -81,8 +81,8 @@ class Feed:
         self._add_settlements = add_settlements
         # If a stream's end releases jobs, it needs gRPC, which responds to pings without the GIL.
         self._tries_socket = close_on_drain
+        self._calls = calls
         self._nodes = nodes = calls.nodes
-        self._warnings = calls.warnings
         self._receiver = receiver
         self._subscribe = subscribe
         self._reports = LeaseReports(calls, subscribe["queues"])
@@ -133,7 +133,7 @@ class Feed:
         link.flush()
 
     def _add_credits(self, link: Link) -> None:
-        wanted, skipped = self._receiver.wanted(link.can_skip)
+        wanted, skipped = self._receiver.wanted()
         link.skip(skipped)
         if (more := wanted - link.credits) > 0:
             link.credits += more
@@ -180,7 +180,7 @@ class Feed:
         while not self._stopping.is_set():
             leader = self._routes.find(self._queue) if self._routes else None
             metadata = asking_for_hint(self._queue)
-            link = Link(leader or self._nodes.current, self._nodes.reads, metadata)
+            link = Link(leader or self._nodes.current, self._calls, metadata)
             with self._lock:
                 if self._stopping.is_set():
                     return
@@ -235,11 +235,10 @@ class Feed:
 
     def _on_response(self, link: Link, response: Any) -> None:
         if response.warnings:
-            self._warnings.receive(response.warnings)
+            self._calls.warnings.receive(response.warnings)
         if response.HasField("window"):
             link.stream_key = response.window.stream_key
-            link.adds_steps = response.window.adds_steps
-            link.answered, link.can_skip = True, response.window.skips_queues
+            link.answered = True
             message = f"{link.node.endpoint} sends jobs"
             self._receiver.tell(Event("connected", message, node=link.node.endpoint))
             self._begin_to_follow(link)

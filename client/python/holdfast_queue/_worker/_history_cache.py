@@ -25,8 +25,7 @@ class HistoryCache:
             return self._remove(job_id)
 
     def put(self, job_id: int, history: History) -> None:
-        # Servers before 0.4.0 send no log times, so a restore would go unnoticed.
-        if history.confirmed < ROWS_MIN or not history.is_exact or not history.times[0]:
+        if history.confirmed < ROWS_MIN or not history.is_exact:
             return
         if (size := history.compact()) > BYTES_MAX:
             return

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence, Set
 from typing import Any, NoReturn
 
 from .._job._job import Job
-from .._job._outcomes import Bury, Return, Skip
+from .._job._outcomes import Bury, Skip, Snooze
 from .._job._results import encode_result, lost_result
 from ._chain import Chain, Step
 
@@ -105,7 +105,7 @@ class ListChain(Chain):
             self._steps[-1].declare_types(job)
             try:
                 if is_cancelled_alone(job, self._list) or (job._follows and job.group in broken):
-                    raise Return()
+                    raise Snooze()
                 if self._list.decodes:
                     _ = job.data
             except Exception as error:

@@ -95,5 +95,4 @@ class LeaseReports:
         if not isinstance(error, HoldfastError):
             return True
         log.debug("could not report the leases of a stream to %s: %s", node.endpoint, error)
-        # The stream's key shows that the cluster has the level, so this node will learn it.
-        return not (error.retryable or node.is_hinted or error.reason == "FEATURE_LEVEL_TOO_LOW")
+        return not (error.retryable or node.is_hinted)

@@ -75,7 +75,7 @@ class _Receiver:
     engine: ListEngine
     lane: _Lane
 
-    def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
+    def wanted(self) -> tuple[int, list[str]]:
         return self.engine.wanted_by(self.lane), []
 
     def health(self) -> tuple[int, bool]:
@@ -126,9 +126,9 @@ class ListEngine(Engine):
 
     # --- Credits. A feed may always hold one slot's worth, so that it gets its turn.
 
-    def wanted(self, can_skip: bool) -> tuple[int, list[str]]:
+    def wanted(self) -> tuple[int, list[str]]:
         with self._lock:
-            wanted, skipped = super().wanted(can_skip)
+            wanted, skipped = super().wanted()
             if self._is_late():
                 return wanted, skipped
             calls = sum(lane.collector.calls for lane in self._lanes.values())

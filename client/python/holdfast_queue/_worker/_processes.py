@@ -65,7 +65,8 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
     except Exception:
         error = None
     if outcome["outcome"] is not None and not isinstance(error, outcome["outcome"]):
-        error = outcome["outcome"](report["message"])
+        error = outcome["outcome"]()
+        error.args = (report["message"],)
     elif not isinstance(error, BaseException):
         error = HandlerError(f"{report['type']}: {report['message']}")
     vars(error).update(outcome["facts"])
@@ -76,7 +77,7 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
 def _describe(job: Job, call: Job) -> Described:
     names = _JOB_FIELDS + _OPTIONAL_FIELDS + _WORKFLOW_FIELDS
     arguments = {name: getattr(job, name) for name in names}
-    facts = ("_allows_waits", "_allows_unread_rows", "_has_key", "_resends_children", "_path")
+    facts = ("_has_key", "_resends_children", "_path")
     flow = {name: getattr(job, name) for name in facts}
     rows = b""
     if (history := job._history) is not None:

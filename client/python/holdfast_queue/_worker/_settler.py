@@ -313,7 +313,7 @@ class Settler:
                 errors = [error] * len(jobs)
             unsure = unsure or any(error and not error.outcome_known for error in errors)
             # Jobs of several shards: those that are done answer as before.
-            passing = any(error and may_pass(job, error) for job, error in zip(jobs, errors))
+            passing = any(error and may_pass(error) for error in errors)
             if not passing or self._calls.closed or time.monotonic() > give_up:
                 return errors, unsure
             self._calls.pause(_PAUSE_S)

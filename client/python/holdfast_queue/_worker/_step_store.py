@@ -9,7 +9,7 @@ from .._job._job import Job
 from .._job._results import to_body
 from .._job._step_history import History
 from .._job._step_rows import VALUE, read_rows
-from .._model._errors import HoldfastError, LeaseLost, lacks_room, too_old
+from .._model._errors import HoldfastError, LeaseLost, lacks_room
 from .._model._forks import jitter
 from .._model._protocol import messages
 from .._transport._calls import Calls
@@ -101,7 +101,7 @@ class StepStore:
         responses: list[Any] = []
         error = self._send(job, request, what, responses)
         if error is None:
-            if job._allows_waits and any(row.kind == VALUE for row in request.steps):
+            if any(row.kind == VALUE for row in request.steps):
                 job._has_advanced = True
             return int(responses[-1].step_count)
         if error.reason in BURIED_BY_SERVER:
@@ -109,8 +109,6 @@ class StepStore:
             self._leases.settling(job)
         elif error.reason in LEASE_ENDED:
             self._leases.lost(job.key)
-        elif error.code == "UNIMPLEMENTED":
-            return too_old("workflows", f"{what} was not stored")
         else:
             error.args = (f"could not store {what}: {error.args[0]}",)
         return error
@@ -122,7 +120,7 @@ class StepStore:
             request = messages.AddStepsRequest(lease=lease)
             request.MergeFrom(parts)
             (error,), unsure = self._settler.call("AddSteps", request, [job], responses.append)
-            if error is None or not may_pass(job, error):
+            if error is None or not may_pass(error):
                 break
             # Readers ignore a second copy of a row, but a child could run twice.
             if job._ended or (unsure and parts.children):

@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from .._job._failures import attach_report, describe_error, own_trace, recorded_name
 from .._job._job import Job
-from .._job._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
+from .._job._outcomes import Bury, Outcome, Skip, Snooze, as_outcome, decisive
 from .._job._results import LOST, encode_result
 from .._model._codecs import PLAIN_JSON
 from .._model._errors import HoldfastError, from_status
@@ -152,7 +152,7 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job, signal: GroupSigna
             return returned  # The worker does not count this as a success.
         is_done = True  # A bad return value must not repeat the work.
         value = None if is_skipped else _storable(returned)
-    except Return:
+    except Snooze:
         raise
     except BaseException as error:
         path = f"{type(error).__module__}.{type(error).__qualname__}"

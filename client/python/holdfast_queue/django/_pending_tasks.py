@@ -8,10 +8,8 @@ from django.db import connections
 
 from .._client._atomic import follows_other_commit, is_atomic, is_deliberate
 from .._client._client import Client
-from .._client._pending import PendingJob
 from .._job._transactions import note_write
 from .._model import _real_time as time
-from .._model._errors import HoldfastError
 from .._model._job_fields import JobOptions
 from ._exit_gate import gate
 from ._isolation import is_in_manual_transaction
@@ -22,7 +20,6 @@ from ._transaction_watch import PendingTask, unwatch, watch, watched
 T = TypeVar("T")
 
 AT_ONCE = "_holdfast_at_once"
-_LEVEL_CHECK_S = 30.0
 _POLL_S = 1.0
 _POLL_READS_MIN = 3  # A read before some slow work and one after it are not polling.
 
@@ -46,21 +43,20 @@ def add_job(settings: Settings, message: Message, options: JobOptions) -> int:
         with gate.call():
             if not is_committed:
                 gate.check_enqueue()
-            if job := _add_pending(settings, queue, body, options):
-                try:
-                    task = PendingTask(job, message.path, queue, len(atomic), is_committed)
-                    for connection in atomic:
-                        watch(connection, message.result_id(job.id), task)
-                except (KeyboardInterrupt, SystemExit):
-                    for connection in atomic:
-                        unwatch(connection, message.result_id(job.id))
-                    job.cancel()
-                    raise
+            job = settings.client.enqueue_pending(queue, body, **options)
+            try:
+                task = PendingTask(job, message.path, queue, len(atomic), is_committed)
                 for connection in atomic:
-                    note_write(connection)
-                return job.id
-        warn("pending_unsupported", queue, "")
-    elif any(map(is_in_manual_transaction, used)):
+                    watch(connection, message.result_id(job.id), task)
+            except (KeyboardInterrupt, SystemExit):
+                for connection in atomic:
+                    unwatch(connection, message.result_id(job.id))
+                job.cancel()
+                raise
+            for connection in atomic:
+                note_write(connection)
+            return job.id
+    if any(map(is_in_manual_transaction, used)):
         # Such a program need not commit again, and a pending job would then be lost.
         warn("enqueue_outside_transaction", queue, "A task waits for a commit only in atomic().")
     return add_at_once(settings.client, queue, body, options)
@@ -73,22 +69,6 @@ def add_at_once(client: Client, queue: str, body: bytes, options: JobOptions) ->
         return client.enqueue(queue, body, **options)
     finally:
         is_deliberate.reset(token)
-
-
-def _add_pending(
-    settings: Settings, queue: str, body: bytes, options: JobOptions
-) -> PendingJob | None:
-    """None: the cluster is too old."""
-    if time.monotonic() >= settings.lacks_pending_until:
-        try:
-            return settings.client.enqueue_pending(queue, body, **options)
-        except HoldfastError as error:
-            # After a lost response, a node that lags may reject the retry of a stored job.
-            lacks_level = error.reason == "FEATURE_LEVEL_TOO_LOW" and error.outcome_known
-            if not lacks_level and error.reason != "SERVER_TOO_OLD":
-                raise
-            settings.lacks_pending_until = time.monotonic() + _LEVEL_CHECK_S
-    return None
 
 
 def note_read(settings: Settings, result_id: str) -> None:

@@ -68,7 +68,6 @@ class Settings:
         if not isinstance(self.schedules, Mapping):
             raise _checks.wrong_type("SCHEDULES", self.schedules, "a dict")
         self.project = self._text("PROJECT") or (settings.SETTINGS_MODULE or "").partition(".")[0]
-        self.lacks_pending_until = 0.0  # on the monotonic clock, for a cluster below level 8
         self.token, self.tls = self._value("TOKEN"), self._value("TLS")
         self.client = Client(
             self._value("ENDPOINTS"),

@@ -570,16 +570,6 @@ class WorkerTest(NodeTest):
         self.assertEqual(runs, [1])
         self.assertIn("queue_blocked", [event.kind for event in self.events])
 
-    def test_a_job_does_not_pay_for_a_leader_that_lags_in_an_upgrade(self) -> None:
-        facts: dict[str, Any] = {"code": "FAILED_PRECONDITION", "outcome_known": True}
-        for method in ("AddSteps", "Complete"):
-            self.intercept(method, [HoldfastError("", reason="FEATURE_LEVEL_TOO_LOW", **facts)])
-        runs: list[int] = []
-        self.work(lambda job: [job.step("s", lambda: runs.append(1)), job.sleep(0)])
-        self.hf.enqueue_and_wait(self.queue, 0, timeout=PATIENCE_S)
-        wait_until(lambda: {"done", "suspended"} <= set(self.kinds()))
-        self.assertEqual((sorted(self.kinds()), runs), (["done", "suspended"], [1]))
-
     def test_a_job_goes_back_if_its_steps_cannot_be_read(self) -> None:
         self.intercept("ListSteps", [HoldfastError("no", reason="NOT_PERMITTED")])
         self.work(lambda job: job.sleep(0) if job.step("s", lambda: "x" * job.data) else None)

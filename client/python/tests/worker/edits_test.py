@@ -47,19 +47,12 @@ class EditTest(NodeTest):
         self.assertRaises(DataMismatch, edit, TypedQueue(self.queue, int), old, data="text")
         self.assertEqual(self.hf.get_job(old).state, "buried")
 
-    def test_an_old_node_and_the_fake_say_so(self) -> None:
-        def old(node: Any, method: Any, *rest: Any) -> Any:
-            if method.name == "GetNodeInfo":
-                return method.response(version="0.3.0")
-            return HoldfastError("", code="UNIMPLEMENTED")
-
+    def test_the_fake_says_that_it_lacks_them(self) -> None:
         for call in (
             lambda hf: hf.edit_job("q", 1),
             lambda hf: list(hf.list_workflows()),
             lambda hf: hf.get_job(1, with_log=True),
         ):
-            with mock.patch.object(self.hf._calls, "_exchange", old):
-                self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", call, self.hf)
             self.assertRaisesRegex(ValueError, "does not model", call, FakeHoldfast())
 
 

@@ -22,7 +22,7 @@ from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
-from holdfast_queue import Bury, FakeHoldfast, Job, Retry, Return, Skip, Unavailable, Worker
+from holdfast_queue import Bury, FakeHoldfast, Job, Retry, Skip, Snooze, Unavailable, Worker
 from holdfast_queue._worker._leases import Leases
 
 Run = Callable[[], Any]
@@ -238,7 +238,7 @@ class ExceptionGroupTest(unittest.TestCase):
         caused = KeyError()
         caused.__cause__ = Skip()
         for error, expected in (
-            (group(Skip(), group(Retry(), Return())), ("delayed", "Retry")),
+            (group(Skip(), group(Retry(), Snooze())), ("delayed", "Retry")),
             (group(Retry(), group(group(Bury()))), ("buried", "Bury")),
             (group(Skip(), group(Bury(), KeyError())), ("delayed", "ExceptionGroup")),
             (caused, ("delayed", "KeyError")),

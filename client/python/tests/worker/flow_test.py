@@ -29,7 +29,6 @@ from holdfast_queue import (
 )
 from holdfast_queue._worker._blocked import Blocked
 from holdfast_queue._worker._engine import Engine
-from holdfast_queue._worker._feed import Feed
 
 EXAMPLE = pathlib.Path(__file__).parents[2] / "examples/split.py"
 # The program dies in one call of the batch, after the response.
@@ -149,21 +148,6 @@ class BlockedTest(NodeTest):
             wait_until(lambda: len(self.shipped) == 50)
         self.assertEqual(self.ran, sorted(set(self.ran)))
 
-    def test_a_server_that_cannot_skip_gets_no_more_credits(self) -> None:
-        respond = Feed._on_response
-
-        def as_older(feed: Feed, link: Any, response: Any) -> None:
-            if response.HasField("window"):
-                response.window.skips_queues = False
-            respond(feed, link, response)
-
-        with self.at_quota(), mock.patch.object(Feed, "_on_response", as_older):
-            engine = self.serve()._engines.all[0]
-            wait_until(lambda: engine._blocked.counts()["a"] == 4)
-            engine.feed.top_up()
-            link = engine.feed._link
-            self.assertEqual((link.credits, link.skipped, len(self.ran)), (0, [], 4))
-
     def test_a_cancel_ends_the_wait_of_a_complete(self) -> None:
         with self.at_quota(group="tenant") as admin:
             admin.update_queue("a", cancel_mode="wait", group_ordered=True)
@@ -275,39 +259,6 @@ class BatchTest(NodeTest):
             self.assertEqual(batch.duplicates, 0)
 
         asyncio.run(adopt())
-
-    def test_a_node_of_an_older_version_gets_no_newer_field(self) -> None:
-        attempt = self.hf._calls._attempt
-
-        def older(node: Any, method: Any, *rest: Any) -> Any:
-            response = attempt(node, method, *rest)
-            if method.name == "GetNodeInfo":
-                response.version = "0.2.10"
-            return response
-
-        with mock.patch.object(self.hf._calls, "_attempt", older):
-            self.hf.batch(self.queue, "plain").add(0, group="g")
-            with self.assertRaisesRegex(HoldfastError, "too old for strict batches, so nothing"):
-                self.hf.batch(self.queue, "strict", strict=True).add(0)
-        self.assertEqual([batch.name for batch in self.hf.list_batches(self.queue)], ["plain"])
-
-    def test_a_server_that_ignores_strict_is_named(self) -> None:
-        call = self.hf.call
-
-        def older(method: str, **fields: Any) -> Any:
-            response = call(method, **fields)
-            if method == "GetBatch":
-                response.strict = False
-            return response
-
-        with mock.patch.object(self.hf, "call", older):
-            for attempt in (
-                lambda: self.hf.batch(self.queue, "b", strict=True).add(0),
-                lambda: self.hf.batch(self.queue, "b", strict=True).close(),
-            ):
-                self.assertRaisesRegex(HoldfastError, "SERVER_TOO_OLD", attempt)
-        info = self.hf.get_batch(self.queue, "b")
-        self.assertEqual((info.state, info.total), ("open", 0))
 
     def test_a_killed_handler_adds_its_jobs_and_its_join_once(self) -> None:
         code = EXAMPLE.read_text(encoding="utf-8").replace("127.0.0.1:7400", self.node.endpoint)

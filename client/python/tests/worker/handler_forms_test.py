@@ -12,7 +12,7 @@ import warnings
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
-from holdfast_queue import Bury, FakeHoldfast, Retry, Return, Skip, Worker
+from holdfast_queue import Bury, FakeHoldfast, Retry, Skip, Snooze, Worker
 
 TENANT = contextvars.ContextVar("tenant", default=None)
 
@@ -177,7 +177,7 @@ ACTIONS = (
     (Skip, None, None),
     (lambda: Skip, None, None),
     (lambda: throw(Skip()), None, None),
-    (lambda: throw(Return(delay=60)), "delayed", "delayed"),
+    (lambda: throw(Snooze(delay=60)), "delayed", "delayed"),
     (Retry, "delayed", "delayed"),
     (lambda: Bury, "buried", "buried"),
 )

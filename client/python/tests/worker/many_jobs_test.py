@@ -27,8 +27,8 @@ from holdfast_queue import (
     ResultLost,
     Retry,
     RetryPolicy,
-    Return,
     Skip,
+    Snooze,
     TemporaryNode,
     Worker,
     trace_jobs,
@@ -198,7 +198,7 @@ class VerdictTest(ListTest):
     def test_each_job_has_its_own_verdict_result_and_follow_ups(self) -> None:
         def handle(jobs: list[Job]) -> list[int]:
             jobs.reverse()
-            errors = [KeyError("k"), "text", Retry(delay="1h"), Return(delay="1h"), Bury, Skip()]
+            errors = [KeyError("k"), "text", Retry(delay="1h"), Snooze(delay="1h"), Bury, Skip()]
             for job in jobs:
                 job.follow_up(job.queue + "-next", job.data)
                 job.log(f"job {job.data}")

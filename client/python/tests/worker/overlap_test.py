@@ -89,10 +89,10 @@ class CopiesTest(Case):
             wait_until(lambda: ask.call_count == 2 and routes.find("q") is leader)
 
     def first_limit(self, name: str, **fields: Any) -> float:
-        with mock.patch.object(Calls, "_attempt", return_value=HoldfastError("")) as attempt:
+        with mock.patch.object(Calls, "attempt", return_value=HoldfastError("")) as attempt:
             self.hf._calls._try(self.hf._nodes.current, METHODS[name],
-                                METHODS[name].request(**fields), LONG_S)
-        return round(attempt.call_args.args[-1], 1)
+                                METHODS[name].request(**fields), LONG_S, 9)
+        return round(attempt.call_args.args[3], 1)
 
     def test_a_large_call_and_a_slow_cluster_get_more_time_and_progress_gets_no_copy(self) -> None:
         self.assertEqual(self.first_limit("Delete"), 0.5)

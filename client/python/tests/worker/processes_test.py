@@ -12,7 +12,7 @@ from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, is_running, main, wait_until
 
-from holdfast_queue import Bury, Retry, Return, TypedJson
+from holdfast_queue import Bury, Retry, Snooze, TypedJson
 from holdfast_queue._worker import _processes
 
 
@@ -61,7 +61,7 @@ class ProcessesTest(NodeTest):
                 super().__init__("later", delay="1h")
 
         def handler(job):
-            raise [Bury("no"), Return(delay="1h"), Later(), Local("local"), KeyError("k")][job.data]
+            raise [Bury("no"), Snooze(delay="1h"), Later(), Local("local"), KeyError("k")][job.data]
 
         ids = self.hf.enqueue_many(self.queue, range(5))
         self.work(handler, processes=True, backoff="2h")

@@ -13,7 +13,7 @@ from typing import Any
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 from tests.clients.cluster import Cluster
 
-from holdfast_queue import Client, HoldfastError, Job, Return, Snooze, TemporaryNode, Worker
+from holdfast_queue import Client, HoldfastError, Job, Snooze, TemporaryNode, Worker
 
 
 class SlotsTest(NodeTest):
@@ -197,8 +197,7 @@ class SnoozeTest(NodeTest):
             self.assertGreaterEqual((job.ready_at - job.created_at).total_seconds(), 3600)
             self.assertIsNotNone(self.hf.get_queue(self.queue).held_until)
 
-    def test_it_is_a_return_whose_first_argument_is_the_delay(self) -> None:
-        self.assertIsInstance(Snooze(), Return)
+    def test_its_first_argument_is_the_delay(self) -> None:
         self.assertEqual((Snooze().delay, Snooze(5).delay, Snooze(delay="1m").delay), (0, 5, 60))
         self.assertEqual(pickle.loads(pickle.dumps(Snooze(hold_group=7))).hold_group, 7)
         self.assertRaisesRegex(ValueError, "delay: 'busy' is not a duration", Snooze, "busy")

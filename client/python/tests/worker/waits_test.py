@@ -16,7 +16,6 @@ from node_case import PATIENCE_S, main
 
 from holdfast_queue import ChildFailed, FakeHoldfast, HoldfastError, Item, Job, Suspended
 from holdfast_queue._job import _scheduler
-from holdfast_queue._worker import _engine
 
 
 async def first_of(**awaitables: Any) -> str:
@@ -274,27 +273,6 @@ class BranchesTest(FlowCase):
             order.clear()
             self.start(handler)
             self.assertEqual((self.result(), order), (None, ["last", "async"] * 2))
-
-    def test_below_level_8_new_methods_fail_and_old_faults_warn(self) -> None:
-        from_message = _engine.from_message
-
-        def as_at_level_7(message: Any, *rest: Any) -> Job:
-            message.allows_waits = False
-            return from_message(message, *rest)
-
-        def root(job: Job) -> None:
-            with contextlib.suppress(ZeroDivisionError):
-                job.step("s", lambda: 1 / 0)
-            job.call("part", 0)
-            job.sleep(1)
-            job.timer(1)
-
-        old = mock.patch.object(_engine, "from_message", as_at_level_7)
-        with old, self.assertLogs("holdfast_queue") as logs:
-            self.start(root)
-        self.assertRegex(self.failure(), "too old for job.timer")
-        self.assertEqual([r.kind for r in self.hf.list_steps(self.root)], ["call", "end", "sleep"])
-        self.assertIn("[workflow_needs_upgrade]", str(logs.output))
 
 
 if __name__ == "__main__":

@@ -158,7 +158,7 @@ class WorkStreamTest(NodeTest):
         self.assertEqual(actions, ["add_steps", "complete_job"])
         self.assertEqual(self.called("AddSteps") + self.called("Complete"), [])
 
-    def test_only_small_values_are_steps_for_the_stream_of_a_new_node(self) -> None:
+    def test_only_small_values_are_steps_for_the_stream(self) -> None:
         """A node that wakes from a pause may store a stream's rows again, after later ones."""
         link = link_of(worker := self.work(print))
         link_for = worker._engines.all[0].feed.link_calls.link_for
@@ -172,8 +172,6 @@ class WorkStreamTest(NodeTest):
             steps(steps=[{**value, "name": "x" * 40_000}]),
         ):
             self.assertIsNone(link_for("AddSteps", request))
-        link.adds_steps = False
-        self.assertIsNone(link_for("AddSteps", steps(steps=[value])))
 
     def test_a_frozen_process_does_not_take_its_cluster_for_slow(self) -> None:
         link, nodes = mock.Mock(), self.hf._nodes

@@ -13,7 +13,7 @@ from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 from django.dispatch import receiver
 from django.utils import translation
-from holdfast_queue import Bury, Retry, Return, Skip
+from holdfast_queue import Bury, Retry, Skip, Snooze
 from holdfast_queue.django import current_job, enqueue_at_once
 
 from tests.harness.wait import wait_until
@@ -96,7 +96,7 @@ def fail_until(path):
 
 @task
 def end(how):
-    errors = {"exit": SystemExit(0), "bury": Bury("no"), "retry": Retry(delay=0), "back": Return(),
+    errors = {"exit": SystemExit(0), "bury": Bury("no"), "retry": Retry(delay=0), "back": Snooze(),
               "skip": Skip()}
     if current_job().attempt > 1:
         return "again"
