@@ -81,15 +81,7 @@ export {
 export { DrainError, type DrainResult, type NodeDrainOptions } from './testing/test_clock';
 export type { OpenTelemetryApi } from './job/tracing';
 export type { JobEnvelope, TypedAttribute } from './model/typed_attributes';
-export {
-  Bury,
-  Retry,
-  type RetryOptions,
-  Return,
-  Skip,
-  Snooze,
-  type SnoozeOptions,
-} from './model/verdicts';
+export { Bury, Retry, type RetryOptions, Skip, Snooze, type SnoozeOptions } from './model/verdicts';
 export { JobFailed, ResultLost, WaitTimeout } from './client/wait_errors';
 export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './client/waits';
 export { Worker, type WorkerStatus } from './worker/worker';

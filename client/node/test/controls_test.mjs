@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Client, FakeHoldfast, HoldfastError } from '../dist/index.mjs';
+import { Client, FakeHoldfast } from '../dist/index.mjs';
 import { all, startCluster, until } from './support/cluster.mjs';
 
 let cluster;
@@ -181,15 +181,8 @@ test('mistakes are rejected with their cause', async () => {
   }
 });
 
-test('the fake and an old server refuse clearly', async (t) => {
-  const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' };
-  // Version 0.2 ignores the field `key`, and lacks the other calls.
-  interceptWaits(t, (request) => ({ ...request, key: undefined }));
-  const old = through((method, { key, ...request }) =>
-    key ? hf.service.call(method, request) : Promise.reject(new HoldfastError('', facts)),
-  );
+test('the fake refuses clearly', async () => {
   const key = { queue: 'q', dedupKey: 'k' };
-  await assert.rejects(hf.waitForJob(key), { reason: 'SERVER_TOO_OLD', message: /dedup key/ });
   await assert.rejects(new FakeHoldfast().waitForJob(key), /does not model/);
   for (const call of [
     (client) => client.getJob(key),
@@ -198,7 +191,6 @@ test('the fake and an old server refuse clearly', async (t) => {
     (client) => client.subscribe('t', { queue: 'q' }),
     (client) => client.unsubscribe('t', 'q'),
   ]) {
-    await assert.rejects(call(old), { reason: 'SERVER_TOO_OLD' });
     await assert.rejects(call(new FakeHoldfast()), /does not model/);
   }
 });

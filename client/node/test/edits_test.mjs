@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Bury, Client, FakeHoldfast, HoldfastError, Worker } from '../dist/index.mjs';
+import { Bury, Client, FakeHoldfast, Worker } from '../dist/index.mjs';
 import { all, startCluster, until } from './support/cluster.mjs';
 
 let cluster;
@@ -55,11 +55,8 @@ test('mistakes change nothing', async () => {
   assert.equal((await hf.getJob(old)).state, 'buried');
 });
 
-test('an old node and the fake say so', async (t) => {
-  const unknown = new HoldfastError('', { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' });
-  t.mock.method(hf.service, 'call', () => Promise.reject(unknown));
+test('the fake says that it lacks them', async () => {
   for (const call of [(one) => one.editJob('q', 1, {}), (one) => all(one.listWorkflows())]) {
-    await assert.rejects(call(hf), { reason: 'SERVER_TOO_OLD' });
     await assert.rejects(call(new FakeHoldfast()), /does not model/);
   }
   await assert.rejects(new FakeHoldfast().getJob(1, { withLog: true }), /does not model/);

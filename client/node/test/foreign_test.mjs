@@ -45,7 +45,6 @@ const FAULTS = [
 FAULTS.forEach(([summary, fault], i) => {
   test(`a job runs once although each method first meets ${summary}`, async (t) => {
     const tries = {};
-    // If a newer method alone failed twice, that would prove an old server.
     const faultFor = (method) =>
       (tries[method] = (tries[method] ?? 0) + 1) <= (method === 'Work' ? 3 : 1) && fault;
     const { hf, endpoint, messages } = await behindProxy(t, faultFor);
@@ -91,13 +90,6 @@ test('a call to a web server fails with a message that names the address', async
     await Promise.all(calls.map((call) => assert.rejects(call, error)));
   };
   await Promise.all([`127.0.0.1:${web.address().port}`, proxy].map(fails));
-});
-
-test('a node that lacks only a newer method is too old', async (t) => {
-  for (const text of ['', 'This node has no such method.']) {
-    const { hf } = await behindProxy(t, (method) => method === 'ListSteps' && bare(12, text));
-    await assert.rejects(hf.listSteps(1), { reason: 'SERVER_TOO_OLD' });
-  }
 });
 
 test("a size limit of the server's gRPC library is final", async (t) => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { Bury, Client, FakeHoldfast, Item, Retry, Return, Worker } from '../dist/modules/index.js';
+import { Bury, Client, FakeHoldfast, Item, Retry, Snooze, Worker } from '../dist/modules/index.js';
 import { all, startCluster, until } from './support/cluster.mjs';
 
 const load = createRequire(import.meta.url);
@@ -134,7 +134,7 @@ test('the clock of the fake ends holds and refills rates', async () => {
   const worker = new Worker(
     hf,
     'q',
-    (job) => job.attempt < job.data && new Return({ holdGroup: '30s' }),
+    (job) => job.attempt < job.data && new Snooze({ holdGroup: '30s' }),
   );
   await hf.updateQueue('q', { groupMaxRate: { jobs: 1, period: '10s' } });
   await hf.enqueueMany('q', [2, 1], { group: 'a' });

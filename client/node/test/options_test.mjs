@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
-import { Client, FakeHoldfast, Retry, Return, Worker } from '../dist/index.mjs';
+import { Client, FakeHoldfast, Retry, Snooze, Worker } from '../dist/index.mjs';
 import { all, startCluster } from './support/cluster.mjs';
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
@@ -179,7 +179,7 @@ const OPTIONS = [
   ...rows('release', 'failed', isFlag, async (o) => hf.release(await leased(), o)),
   ...rows('touch', 'lease', isNumber, async (o) => hf.touch(await leased(), o.lease)),
   ...rows('Retry', 'delay holdQueue', isNumber, (o) => new Retry(o)),
-  ...rows('Return', 'delay holdQueue', isNumber, (o) => new Return(o)),
+  ...rows('Snooze', 'delay holdQueue', isNumber, (o) => new Snooze(o)),
   ...rows('Worker', 'concurrency prefetch', isWhole, worker),
   ...rows('Worker', 'maxAttempts', (v) => isWhole(v) || v === Infinity, worker),
   ...rows('Worker', 'lease timeout stopTimeout', isNumber, worker),

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Client, FakeHoldfast, HoldfastError, QueueFull } from '../dist/index.mjs';
+import { Client, FakeHoldfast, QueueFull } from '../dist/index.mjs';
 import { startCluster, until } from './support/cluster.mjs';
 import { collectWarnings } from './support/logged_warnings.mjs';
 
@@ -137,11 +137,6 @@ test('close waits for a decision in flight', async (t) => {
   await assert.rejects(hf.enqueuePending('closed', 2), { reason: 'CLIENT_CLOSED' });
 });
 
-test('an old server and the fake say that they lack pending jobs', async (t) => {
-  const hf = connect(t);
-  const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED', outcomeKnown: false };
-  t.mock.method(hf.service, 'call', () => Promise.reject(new HoldfastError('', facts)));
-  const tooOld = { reason: 'SERVER_TOO_OLD', outcomeKnown: true };
-  await assert.rejects(hf.enqueuePending('old', 1), tooOld);
+test('the fake says that it lacks pending jobs', async () => {
   await assert.rejects(new FakeHoldfast().enqueuePending('old', 1), /does not model pending jobs/);
 });

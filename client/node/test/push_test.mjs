@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { inspect, promisify } from 'node:util';
-import { Client, FakeHoldfast, HoldfastError } from '../dist/index.mjs';
+import { Client, FakeHoldfast } from '../dist/index.mjs';
 import { startCluster, until } from './support/cluster.mjs';
 
 const SECRET = `whsec_${'A'.repeat(32)}`;
@@ -156,7 +156,6 @@ test('wrong arguments are named', async () => {
     [{ secret: '' }, /secret is empty/],
     [{ noRetryStatuses: 410 }, /noRetryStatuses: .* not an array/],
     [{ ironmq: { project: 'shop' } }, /ironmq.name/],
-    [{ subscriberSecrets: { a: SECRET } }, /needs secretPerSubscriber/],
     [{ expectedVersion: -1n }, /expectedVersion/],
   ]) {
     await assert.rejects(hf.updatePush('e', options), { name: 'TypeError', message });
@@ -167,20 +166,9 @@ test('wrong arguments are named', async () => {
   });
 });
 
-test('the fake and an old server refuse clearly', async () => {
+test('the fake refuses clearly', async () => {
   await assert.rejects(new FakeHoldfast().updatePush('f', {}), /updatePush.*startTemporaryNode/);
-  const facts = { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' };
-  const old = through(() => Promise.reject(new HoldfastError('', facts)));
-  await assert.rejects(old.getPush('f'), { reason: 'SERVER_TOO_OLD' });
   await assert.rejects(new FakeHoldfast().rotateSubscriberSecret('f', 'a'), /startTemporaryNode/);
-  const withoutNewerPaths = through((method, request) => {
-    assert.deepEqual(request.updateMask, ['timeout', 'send_attributes']);
-    return hf.service.call(method, { ...request, updateMask: ['timeout', 'unknown'] });
-  });
-  await assert.rejects(withoutNewerPaths.updatePush('f', { timeout: '1s', sendAttributes: true }), {
-    reason: 'SERVER_TOO_OLD',
-    message: /too old for sendAttributes,/,
-  });
 });
 
 test('push.mjs delivers its job', async () => {

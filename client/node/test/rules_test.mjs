@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Client, FakeHoldfast, Item, Outbox, Return, Worker } from '../dist/index.mjs';
+import { Client, FakeHoldfast, Item, Outbox, Snooze, Worker } from '../dist/index.mjs';
 import { all, startCluster, until } from './support/cluster.mjs';
 
 /** `connect` returns the client to try. */
@@ -317,7 +317,7 @@ describe('FakeHoldfast', () => {
     const worker = new Worker(
       hf,
       'q',
-      (job) => job.attempt === 1 && new Return({ holdQueue: '5s' }),
+      (job) => job.attempt === 1 && new Snooze({ holdQueue: '5s' }),
     );
     await hf.putSchedule('q', 'hourly', {}, { every: '1h' });
     await hf.updateQueue('q', { maxRate: { jobs: 1 } });

@@ -95,14 +95,6 @@ test('a mistake in a filter starts no task', async () => {
   assert.deepEqual(await all(hf.listTasks()), tasks);
 });
 
-test('a filter never reaches a server that would ignore it', async (t) => {
-  const client = new Client(cluster.endpoints);
-  t.after(() => client.close());
-  t.mock.method(client.service.current, 'version', async () => '0.2.0');
-  const deleting = client.deleteMatchingJobs('safe', 'buried', { batch: 'import' });
-  await assert.rejects(deleting, { reason: 'SERVER_TOO_OLD' });
-});
-
 test('a start whose response is lost makes one task', async (t) => {
   await bury('once', ['a']);
   const node = hf.service.current;

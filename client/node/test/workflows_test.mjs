@@ -317,28 +317,16 @@ test('a run stops at refused follow-ups', async () => {
   });
 });
 
-test('a repeat keeps its request id, and an old server is named', async () => {
+test('a repeat keeps its request id', async () => {
   const ids = [];
   const errors = [
     new Unavailable('', { reason: 'OUTCOME_UNKNOWN', retryable: true, outcomeKnown: false }),
-    new HoldfastError('', { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' }),
+    new HoldfastError('', { reason: 'NOT_PERMITTED', code: 'PERMISSION_DENIED' }),
   ];
   const call = (_, __, { requestId }) => ids.push(requestId) && Promise.reject(errors.shift());
   const job = new FakeHoldfast().makeJob(0);
   const { kind, error } = await sendComplete({ call }, job, { kind: 'done' }, 'w', () => true);
-  assert.deepEqual([kind, error.reason, ids], ['fail', 'SERVER_TOO_OLD', [ids[0], ids[0]]]);
-});
-
-test('a server that ignores batches is named', async (t) => {
-  const call = client.service.call.bind(client.service);
-  // It misses the jobs of the first call. Or it leads the shard after that call.
-  for (const isOld of [() => true, Boolean]) {
-    const older = t.mock.method(client.service, 'call', (method, request) =>
-      call(method, isOld(request.jobs) ? { ...request, batch: undefined } : request),
-    );
-    await assert.rejects(client.batch('old').add(0), { reason: 'SERVER_TOO_OLD' });
-    older.mock.restore();
-  }
+  assert.deepEqual([kind, error.reason, ids], ['fail', 'NOT_PERMITTED', [ids[0], ids[0]]]);
 });
 
 test('a full outbox makes the worker wait', async (t) => {

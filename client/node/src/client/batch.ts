@@ -1,6 +1,6 @@
 // Adds jobs that are counted together, and closes their batch only if it has them all.
 
-import { HoldfastError, tooOld } from '../model/errors';
+import { HoldfastError } from '../model/errors';
 import type { EnqueueRequest, EnqueueResponse } from '../generated/holdfast/v1/enqueue';
 import type { BatchSpec } from '../generated/holdfast/v1/job';
 import type { EnqueueOptions } from '../model/job_spec';
@@ -97,8 +97,6 @@ export class Batch {
       const facts = { reason: 'BATCH_INCOMPLETE', code: 'FAILED_PRECONDITION' };
       throw new HoldfastError(message, { ...facts, ...this.failure });
     }
-    // Only an open batch can show that the server knows the option.
-    if (this.spec.strict) await this.open();
     const batch = { ...(this.opened ? { name: this.name } : this.spec), close: true };
     if (!this.closed) await this.call({ batch });
     this.closed = true;
@@ -124,25 +122,13 @@ export class Batch {
     return answer;
   }
 
-  /** Sends no jobs, because an old server would add them without the batch or its options. */
   private async ensureOpen(options?: CallOptions): Promise<void> {
     if (this.opened) return;
     await this.call({ batch: this.spec }, options);
-    const key = { queue: this.queue, name: this.name };
-    if (this.spec.strict && !(await this.service.call('getBatch', key, options)).strict) {
-      throw tooOld('strict batches', 'it has opened a plain one, and added no jobs');
-    }
     this.opened = true;
   }
 
-  private async call(request: EnqueueRequest, options?: CallOptions): Promise<EnqueueResponse> {
-    const answer = await this.service
-      .call('enqueue', { ...request, queue: this.queue }, options)
-      .catch((error: unknown) => {
-        const wantsJobs = !request.jobs && (error as HoldfastError).field === 'jobs';
-        throw wantsJobs ? tooOld('batches') : error;
-      });
-    if (answer.batchState) return answer;
-    throw tooOld('batches', 'it has added the jobs without their batch');
+  private call(request: EnqueueRequest, options?: CallOptions): Promise<EnqueueResponse> {
+    return this.service.call('enqueue', { ...request, queue: this.queue }, options);
   }
 }

@@ -204,7 +204,7 @@ export class Client {
 
   /**
    * Like `enqueue`, inside a transaction of any database: the job waits until you release it. If
-   * this rejects, roll the transaction back. Requires feature level 8.
+   * this rejects, roll the transaction back.
    */
   enqueuePending(
     queue: string,
@@ -398,7 +398,7 @@ export class Client {
    * change.
    *
    * The job must be buried, be a dead letter or wait for a retry, and be no part of a workflow.
-   * Otherwise the call rejects with `JOB_NOT_KICKABLE`. It needs feature level 8, and the
+   * Otherwise the call rejects with `JOB_NOT_KICKABLE`. It needs the
    * permissions `manage`, `inspect` and `enqueue`.
    */
   editJob(queue: string, id: number, options: EditJobOptions): Promise<number> {
@@ -728,8 +728,13 @@ export class Client {
    */
   async call<M extends UnaryMethod>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
     checkCall(method, request);
-    const { wait, requestId } = request as { wait?: Duration; requestId?: string };
-    const options = { waitMs: fromDuration(wait), requestId: requestId || undefined };
+    const { wait, requestId, onlyHolds } = request as {
+      wait?: Duration;
+      requestId?: string;
+      onlyHolds?: boolean;
+    };
+    const level = onlyHolds ? 10 : undefined; // Version 0.5.0 would end a pause too.
+    const options = { waitMs: fromDuration(wait), requestId: requestId || undefined, level };
     return this.service.call(method, request, options);
   }
 

@@ -96,7 +96,7 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
     case 'bool':
       return toFlag(value, name);
     case 'choice': {
-      // An older server knows 0 too.
+      // Version 0.5.0 knows only 0.
       const numbers = option.words.map((word, i) => [word, word === 'auto' ? 0 : i + 1] as const);
       return oneOf(value, name, Object.fromEntries(numbers));
     }

@@ -4,7 +4,7 @@ import { PendingAction } from '../generated/holdfast/v1/enqueue';
 import type { Leases } from '../job/renewal/leases';
 import type { WireLease } from '../job/renewal/renewal_wire';
 import { describeError } from '../model/error_text';
-import { HoldfastError, fromStatus, tooOld } from '../model/errors';
+import { fromStatus } from '../model/errors';
 import { clearTimeout, setTimeout } from '../model/real_time';
 import type { Warn } from '../model/warning_log';
 import type { Service } from '../transport/nodes';
@@ -121,12 +121,11 @@ export class PendingJobs {
 
   private async store(queue: string, { spec, timeoutMs }: Prepared): Promise<WireLease> {
     await this.leases.start();
-    const { results: [result] = [], token = 0n } = await this.service
-      .call('enqueuePending', { queue, jobs: [spec] }, { timeoutMs })
-      .catch((error: unknown) => {
-        const lacksCall = error instanceof HoldfastError && error.code === 'UNIMPLEMENTED';
-        throw lacksCall && !error.outcomeKnown ? tooOld('pending jobs') : error;
-      });
+    const { results: [result] = [], token = 0n } = await this.service.call(
+      'enqueuePending',
+      { queue, jobs: [spec] },
+      { timeoutMs },
+    );
     if (!result?.jobId) throw fromStatus(result?.error ?? { message: 'the response has no job' });
     return { jobId: result.jobId, token };
   }

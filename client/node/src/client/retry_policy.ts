@@ -99,9 +99,7 @@ export function queueBeforeUpdate(service: Service, name: string): Promise<Queue
 async function followedPolicy(service: Service, name: string): Promise<PolicyMessage> {
   const queue = await queueBeforeUpdate(service, name);
   if (queue?.retryPolicy !== undefined) return queue.retryPolicy;
-  const defaults = await service
-    .call('getQueueDefaults', {})
-    .catch(unless('UNIMPLEMENTED', 'PERMISSION_DENIED'));
+  const defaults = await service.call('getQueueDefaults', {}).catch(unless('PERMISSION_DENIED'));
   return defaults === undefined ? NEW_CLUSTER_POLICY : (defaults.retryPolicy ?? {});
 }
 

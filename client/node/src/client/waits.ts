@@ -2,7 +2,7 @@
 
 import type { Codec } from '../model/codec';
 import { type Span, toMs } from '../model/duration';
-import { HoldfastError, closedError, tooOld, withHistoryHint } from '../model/errors';
+import { HoldfastError, closedError, withHistoryHint } from '../model/errors';
 import { JOB_HINTS } from '../model/foreign_options';
 import {
   type Job as JobMessage,
@@ -11,7 +11,6 @@ import {
   type JobKey,
 } from '../generated/holdfast/v1/job';
 import { type JobInfo, type Progress, toJobInfo } from '../job/job_info';
-import { ifKeyIgnored } from '../model/job_key';
 import { ENQUEUE_OPTIONS, type EnqueueOptions } from '../model/job_spec';
 import { OptionNames } from '../model/options';
 import { optional, show, toFunction } from '../model/values';
@@ -170,7 +169,7 @@ export class Waits {
     for (;;) {
       question.signal.throwIfAborted();
       const message = await watch.next(question).catch((error: unknown) => {
-        return afterRefusal(error, question, enqueues);
+        return afterRefusal(error, question);
       });
       if (message === undefined) throw new WaitTimeout(question.id, timeoutMs);
       question.seen = true;
@@ -194,13 +193,9 @@ export class Waits {
 }
 
 /** A job that was there and is gone has finished without a record. Rethrows other errors. */
-function afterRefusal(error: unknown, question: Question, enqueued: boolean): JobMessage {
-  const { id, key, seen, knownProgress } = question;
-  if (!(error instanceof HoldfastError)) throw error;
-  if (error.code === 'UNIMPLEMENTED') {
-    throw tooOld('waits', enqueued ? `job ${id} was added, but nothing waits for it` : undefined);
-  }
-  if (error.reason !== 'JOB_NOT_FOUND') throw ifKeyIgnored(error, key);
+function afterRefusal(error: unknown, question: Question): JobMessage {
+  const { id, seen, knownProgress } = question;
+  if (!(error instanceof HoldfastError) || error.reason !== 'JOB_NOT_FOUND') throw error;
   if (!seen && !knownProgress) throw withHistoryHint(error);
   return { id: BigInt(id), state: JobState.FINISHED, end: { outcome: OutcomeMessage.UNKNOWN } };
 }

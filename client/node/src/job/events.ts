@@ -14,7 +14,7 @@ export interface HoldfastEvent {
    * - `failed`: the handler of `job` threw `error`, or took too long
    * - `call_failed`: a call of `Worker.jobs` threw `error`, and its jobs run again alone
    * - `buried`: `job` was set aside: no more attempts
-   * - `returned`: `job` was given back without a failure
+   * - `returned`: `job` was given back without a failure. With `error`, it waits for an upgrade
    * - `suspended`: `job` waits for children, timers or messages, and will run again
    * - `lease_lost`: the lease of `job` has ended: it was deleted, or another worker may run it
    * - `cancelled`: `job` was cancelled in a queue with `cancelMode: 'wait'`, and has now ended
@@ -87,7 +87,7 @@ export function textOf(error: unknown): string {
 /** @internal */
 export function logEvent({ kind, message, error }: HoldfastEvent): void {
   if (kind === 'log') console.info(`holdfast: ${message}`);
-  if (!LOGGED.has(kind)) return;
+  if (!LOGGED.has(kind) && !(kind === 'returned' && error !== undefined)) return;
   const ofHandler = kind === 'failed' || kind === 'call_failed' || kind === 'buried';
   console.warn(`holdfast: ${message}${ofHandler ? `: ${textOf(error)}` : ''}`);
 }

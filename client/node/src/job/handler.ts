@@ -8,7 +8,7 @@ import type { Job } from './job';
 import { awaitWork } from './returned_work';
 import { noteSuspension, runDeferred, watchForStall } from './workflow/cleanup';
 import { toFunction } from '../model/values';
-import { Unfinished, type Verdict, verdictIn } from '../model/verdicts';
+import { Unfinished, type Verdict, orPostponed, verdictIn } from '../model/verdicts';
 import { endVerdictWatch, watchVerdicts } from '../model/verdict_watch';
 import { clearInterval } from '../model/real_time';
 import { wrapRaces } from './workflow/race_watch';
@@ -119,7 +119,8 @@ export async function callHandler(handler: Handler, job: Job): Promise<unknown> 
         }, reject);
       });
       unlessCancelled(result, job);
-    } catch (error) {
+    } catch (thrown) {
+      const error = orPostponed(thrown);
       if (verdictIn(error)?.kind === 'done') job.beginRunIfPatched();
       if (job.durable !== undefined) return await job.durable.control.threw(error);
       // A child process may have suspended the job.
@@ -155,7 +156,7 @@ function afterError(error: unknown, { cancellation: { by, reason } }: Job): Verd
  * @internal
  */
 export function verdictAfter(error: unknown, job: Job): Verdict {
-  return verdictIn(error) ?? afterError(error, job);
+  return verdictIn(orPostponed(error)) ?? afterError(error, job);
 }
 
 /**

@@ -200,11 +200,13 @@ export function moreTelling(
   return earlier !== undefined && rank(earlier) > rank(last) ? earlier : last;
 }
 
-/** @internal */
-export function tooOld(feature: string, effect?: string, field?: string): HoldfastError {
-  const message = `the server is too old for ${feature}, so ${effect ?? 'nothing was done'}`;
-  const facts = { reason: 'SERVER_TOO_OLD', code: 'UNIMPLEMENTED', outcomeKnown: !effect };
-  return new HoldfastError(`${message}; upgrade it`, { ...facts, field });
+/**
+ * Whether the call can succeed only after an upgrade of the servers or of their level.
+ * @internal
+ */
+export function needsUpgrade(error: unknown): boolean {
+  const reasons = ['SERVER_TOO_OLD', 'FEATURE_LEVEL_TOO_LOW'];
+  return error instanceof HoldfastError && reasons.includes(error.reason);
 }
 
 /**

@@ -1,6 +1,5 @@
 // Names a job by its queue and its dedup key, or by its parent and step, in place of its id.
 
-import { HoldfastError, tooOld } from './errors';
 import type { JobKey as KeyMessage } from '../generated/holdfast/v1/job';
 import { OptionNames } from './options';
 import { toText, toUint64 } from './values';
@@ -31,8 +30,6 @@ const NAMES = new OptionNames<JobKey & ChildKey>(
     'withFinished timeout signal onProgress after result': 'pass it in the second argument',
   },
 );
-/** Version 0.2 ignores the key, and reports that one of these is missing. */
-const ID_FIELDS = ['target', 'job_id', 'job_ids'];
 
 /**
  * Undefined: the caller means an id. An object with an id, such as a JobInfo, is not a key, because
@@ -48,15 +45,4 @@ export function asKey(job: unknown): KeyMessage | undefined {
     return { queue: toText(queue, 'queue'), parentId: parent, step: toText(step, 'step') };
   }
   return { queue: toText(queue, 'queue'), dedupKey: toText(dedupKey, 'dedupKey') };
-}
-
-/**
- * For the error of a call with `key`. Other errors stay as they are.
- * @internal
- */
-export function ifKeyIgnored(error: unknown, key: KeyMessage | undefined): unknown {
-  const lacksId = error instanceof HoldfastError && ID_FIELDS.includes(error.field ?? '');
-  const lacksKey = error instanceof HoldfastError && error.field === 'key.dedup_key';
-  if (key?.parentId && (lacksId || lacksKey)) return tooOld('workflows');
-  return key !== undefined && lacksId ? tooOld('finding a job by its dedup key') : error;
 }

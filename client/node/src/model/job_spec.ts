@@ -72,7 +72,7 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
   spec.typedAttributes = toTypedMessages(options.typedAttributes);
   if (runAt !== undefined) {
     spec.runAt = toTimestamp(runAt);
-    // Older servers know only the delay.
+    // The server prefers runAt. The delay lets the client reject a time that is too far ahead.
     spec.delay = optionalDuration(Math.max(0, runAt - Date.now()), 'delay');
   }
   return spec;

@@ -76,7 +76,6 @@ export interface PushInfo {
   secrets: PushSecret[];
   errorQueue: string;
   version: bigint;
-  // The rest is optional only so that programs which build a PushInfo for 0.2 still compile.
   ironmq?: IronMqQueue | undefined;
   pace?: 'adaptive' | 'fixed';
   sendAttributes?: boolean;
@@ -84,9 +83,9 @@ export interface PushInfo {
   secretPerSubscriber?: boolean;
   /** By name. With `secretPerSubscriber`, these sign instead of `secrets`. */
   subscriberSecrets?: Record<string, PushSecret[]>;
-  /** Only with `showActivity`. Empty if the server is too old, or the leader is silent. */
+  /** Only with `showActivity`. Empty if the leader is silent. */
   activities?: SubscriberActivity[];
-  /** Only with `showActivity`, and not from a server that is too old. */
+  /** Only with `showActivity`. */
   progress?: PushProgress;
 }
 

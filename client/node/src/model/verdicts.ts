@@ -7,8 +7,9 @@
 //   Bury             set aside for people to look at; no more attempts
 //   Skip             done, without the work
 
-import { type Span, toMs, toWaitMs } from './duration';
+import { type Span, describe, toMs, toWaitMs } from './duration';
 import { isError, toMessage } from './error_text';
+import { needsUpgrade } from './errors';
 import type { WorkResult } from '../generated/holdfast/v1/job';
 import type { CompleteRequest } from '../generated/holdfast/v1/settle';
 import { HOLD_MS_MAX } from './limits';
@@ -39,7 +40,8 @@ export type Verdict =
   // With a result, even with none, the server also needs the worker's name.
   | { kind: 'done'; result?: WorkResult | undefined }
   | ({ kind: 'fail'; error: unknown; delayMs?: number | undefined } & Holds)
-  | ({ kind: 'return'; delayMs?: number | undefined } & Holds)
+  // `postponedBy`: the text of an error that only an upgrade of the servers can mend.
+  | ({ kind: 'return'; delayMs?: number | undefined; postponedBy?: string } & Holds)
   // `resets`: the steps that are to run again after a kick. `isExhausted`: the worker's limit of
   // attempts is the cause, so the job can become a dead letter.
   | { kind: 'bury'; error: unknown; resets?: string[] | undefined; isExhausted?: boolean }
@@ -79,8 +81,7 @@ const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', [
   'holdQueue',
   'holdGroup',
 ]);
-const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue', 'holdGroup']);
-const SNOOZE_OPTIONS = new OptionNames<RetryOptions>('Snooze', RETURN_OPTIONS.known);
+const SNOOZE_OPTIONS = new OptionNames<RetryOptions>('Snooze', ['delay', 'holdQueue', 'holdGroup']);
 const BURY_OPTIONS = new OptionNames<RetryOptions>('Bury', ['cause']);
 
 /** A longer hold is cut, because the server would refuse the whole verdict. */
@@ -119,29 +120,20 @@ export class Retry extends Fate {
   }
 }
 
-/** The earlier name of Snooze, which takes its delay only as an option. */
-export class Return extends Fate {
-  override name = 'Return';
-  /** @internal */
-  readonly [VERDICT]: Verdict;
-
-  constructor(options: Omit<RetryOptions, 'cause'> = {}) {
-    super('the job is given back');
-    const { delay = 0, ...holds } = RETURN_OPTIONS.read(options);
-    this[VERDICT] = { kind: 'return', delayMs: toWaitMs(delay, 'delay'), ...toHolds(holds) };
-  }
-}
-
 export type SnoozeOptions = Omit<RetryOptions, 'cause'>;
 
 /** The job goes back to its queue, and this does not count as a failure. */
-export class Snooze extends Return {
+export class Snooze extends Fate {
   override name = 'Snooze';
+  /** @internal */
+  readonly [VERDICT]: Verdict;
 
   /** `new Snooze('10m')` or `new Snooze({ holdGroup: '30s' })`. By default there is no delay. */
   constructor(delay?: Span | SnoozeOptions, options?: Omit<SnoozeOptions, 'delay'>) {
+    super('the job is given back');
     const first = tagOf(delay) === 'Object' ? (delay as SnoozeOptions) : { delay: delay as Span };
-    super({ ...SNOOZE_OPTIONS.read(options), ...SNOOZE_OPTIONS.read(first) });
+    const set = { ...SNOOZE_OPTIONS.read(options), ...SNOOZE_OPTIONS.read(first) };
+    this[VERDICT] = { kind: 'return', delayMs: toWaitMs(set.delay ?? 0, 'delay'), ...toHolds(set) };
   }
 }
 
@@ -173,7 +165,7 @@ export class Skip extends Fate {
   }
 }
 
-shareAcrossCopies({ Retry, Return, Snooze, Bury, Skip });
+shareAcrossCopies({ Retry, Snooze, Bury, Skip });
 
 /**
  * The handler did not run to its end. The job fails even if middleware catches this error.
@@ -194,6 +186,37 @@ export function asBurial(error: Error, resets: string[] | undefined): Error {
 /** @internal */
 export function withVerdict(error: Error, value: Verdict): Error {
   return Object.defineProperty(error, VERDICT, { value, enumerable: false, configurable: true });
+}
+
+const POSTPONED_MS = 30_000;
+
+/**
+ * For an error that only an upgrade of the servers can mend, which is no job's fault.
+ * @internal
+ */
+export function postponement(why: string): Extract<Verdict, { kind: 'return' }> {
+  return { kind: 'return', delayMs: POSTPONED_MS, postponedBy: why };
+}
+
+/** @internal */
+export function postponed(why: string): Error {
+  const what = `it waits for an upgrade of the servers, and runs again in ${describe(POSTPONED_MS)}`;
+  const snooze = Object.assign(new Snooze(), { message: `${what}: ${why}` });
+  return withVerdict(snooze, postponement(why));
+}
+
+/**
+ * Returns the error itself, unless all its members only ask for an upgrade.
+ * @internal
+ */
+export function orPostponed(error: unknown): unknown {
+  try {
+    const members = singleErrors(error);
+    const [first] = members;
+    return isError(first) && members.every(needsUpgrade) ? postponed(first.message) : error;
+  } catch {
+    return error; // A proxy has thrown.
+  }
 }
 
 /** Among several verdicts, the one that comes first here counts. */

@@ -414,14 +414,6 @@ export const WARNING_KINDS = {
       "twice. Race with first instead of select or anyOf. Catch such an error inside " +
       "its step, and return a value that describes it.",
   },
-  workflow_needs_upgrade: {
-    fromServer: false,
-    rejectable: false,
-    guard: false,
-    text: "Below feature level 8, a workflow can repeat a failure that it has handled, and " +
-      "its sleeps do not run beside other waits. Upgrade all nodes, and run `holdfast " +
-      "cluster upgrade`.",
-  },
   retry_keeps_failure: {
     fromServer: false,
     rejectable: false,
@@ -572,14 +564,6 @@ export const WARNING_KINDS = {
     guard: false,
     text: "A pending job was neither released nor cancelled, so it will run, also after a " +
       "rollback. Cancel the job when its transaction rolls back.",
-  },
-  pending_unsupported: {
-    fromServer: false,
-    rejectable: true,
-    guard: false,
-    text: "The cluster is below feature level 8, so a job that is enqueued in a transaction" +
-      " cannot wait there for the commit. Upgrade all nodes and run `holdfast cluster " +
-      "upgrade`, or use the outbox.",
   },
   result_polled_in_transaction: {
     fromServer: false,

@@ -12,11 +12,11 @@ import type { Metadata } from './headers';
 import { keyOf } from './hints';
 import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod, pathOf } from './methods';
 import { NODE_INFO, NodeHints } from './node_hints';
-import { VERSION_OF_NODE_INFO, checkUnknownMethod, newFieldIn, requireLevel } from './old_servers';
 import type { Routes } from './routes';
 import { fromEnding } from './call_error';
 import { type Codec, toBytes } from './messages';
 import type { Caller, Listener, Rpc } from './rpc';
+import { NodeInfo, OLDEST_LEVEL, ServerLevel } from './server_level';
 import { performance } from '../model/real_time';
 import { serveFakeTimers } from './fake_timers';
 
@@ -26,10 +26,13 @@ export type { RequestOf, ResponseOf, UnaryMethod };
 const FAILURES_MAX = 3;
 /** A foreign response replaces a channel of this age, because the next may reach another proxy. */
 const REPLACE_MS = 1_000;
+/** The owner of a Work stream gives up a silent node sooner. */
+const WORK_CHECK_MS = 60_000;
 const MAY_WAIT = /^(reserve|wait)/;
 
 /** Gets the failure of an attempt, and returns it. */
 type Count = (error: HoldfastError) => HoldfastError;
+const UNCOUNTED: Count = (error) => error;
 
 /** What an attempt uses of an AbortSignal. */
 export interface StopSignal {
@@ -50,12 +53,15 @@ interface NodeOptions {
   isHinted?: boolean;
   /** For the headers of each call. */
   codes?: Codes;
+  /** A poll connection shares that of its node. */
+  level?: ServerLevel;
 }
 
 export class Node {
   readonly name: string;
   readonly isHinted: boolean;
   readonly hints: NodeHints;
+  readonly level: ServerLevel;
   private readonly failuresMax: number;
   private readonly codes: Codes;
   private channel: Channel | undefined;
@@ -68,20 +74,20 @@ export class Node {
   /** A function, so that a logged client does not show the token. */
   private isTokenOfStream: ((authorization: string | undefined) => boolean) | undefined;
   private readonly demand = new Demand();
-  /** A feature level that it is known to have. */
-  private level = 0;
+  private isClosed = false;
   private readonly countFailure: Count = (error) => this.failed(error);
 
   constructor(
     readonly endpoint: Endpoint,
     private readonly credentials: Credentials,
-    { failuresMax = FAILURES_MAX, routes, isHinted = false, codes = {} }: NodeOptions,
+    { failuresMax = FAILURES_MAX, routes, isHinted = false, codes = {}, level }: NodeOptions,
   ) {
     this.failuresMax = failuresMax;
     this.hints = new NodeHints(routes, credentials, () => this.open());
     this.isHinted = isHinted;
     this.codes = codes;
     this.name = toText(endpoint);
+    this.level = level ?? new ServerLevel(this.name);
   }
 
   get hasSeveralAddresses(): boolean {
@@ -92,25 +98,22 @@ export class Node {
   pollConnection(number: number): Node {
     return (this.pollConnections[number] ??= new Node(this.endpoint, this.credentials, {
       failuresMax: Infinity,
+      level: this.level,
     }));
   }
 
-  /** One attempt. `timeoutMs`: until it is given up. Rejects with a HoldfastError. */
+  /** One attempt. `timeoutMs`: until it is given up. `level`: as in CallOptions. */
   async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     timeoutMs: number,
     signal?: StopSignal,
+    level = OLDEST_LEVEL,
   ): Promise<ResponseOf<M>> {
-    const deadline = performance.now() + timeoutMs;
-    const leftMs = (): number => Math.max(1, deadline - performance.now());
-    for (let field; (field = newFieldIn(method, request, this.level));) {
-      await requireLevel(field, {
-        emptyWait: () => this.call('waitForJob', {}, timeoutMs, signal),
-        version: () => this.version(timeoutMs, signal),
-      });
-      this.level = Math.max(this.level, field.level);
-      timeoutMs = leftMs();
+    if (this.level.lacks(level)) {
+      const deadline = performance.now() + timeoutMs;
+      await this.level.check(this.info(timeoutMs, signal), level);
+      timeoutMs = Math.max(1, deadline - performance.now());
     }
     const { credentials } = this;
     const authorization = credentials.changes
@@ -122,12 +125,10 @@ export class Node {
       mayStream
         ? this.startEnqueue(request as EnqueueRequest, authorization, caller as Caller<unknown>)
         : this.start(method, request, authorization, caller);
-    try {
-      return await this.attempt(timeoutMs, signal, start);
-    } catch (error) {
-      const repeat = (): Promise<ResponseOf<M>> => this.attempt(leftMs(), signal, start);
-      return checkUnknownMethod(method, error, () => this.responds(leftMs(), signal), repeat);
-    }
+    const response = this.attempt(timeoutMs, signal, start);
+    // The client was closed during the check. The call still finishes, like all that were open.
+    if (this.isClosed) this.reset();
+    return response;
   }
 
   /**
@@ -135,22 +136,22 @@ export class Node {
    * count against the channel, because a proxy may have no route for this call alone.
    */
   responds(timeoutMs: number, signal: StopSignal | undefined): Promise<boolean> {
-    return this.version(timeoutMs, signal, (error) => error).then(
+    return this.info(timeoutMs, signal, UNCOUNTED).then(
       () => true,
       (error: unknown) => error instanceof HoldfastError && error.outcomeKnown,
     );
   }
 
-  private async version(
+  private async info(
     timeoutMs: number,
     signal: StopSignal | undefined,
     count?: Count,
-  ): Promise<string> {
+  ): Promise<NodeInfo> {
     const metadata = { authorization: await this.credentials.authorization() };
-    const start = (caller: Caller<string>): (() => void) => {
-      const rpc = this.open().start(NODE_INFO, metadata, VERSION_OF_NODE_INFO, {
+    const start = (caller: Caller<NodeInfo>): (() => void) => {
+      const rpc = this.open().start(NODE_INFO, metadata, NodeInfo, {
         isPrompt: true,
-        message: (version) => caller.answered(version),
+        message: (info) => caller.answered(info),
         ended: (end) => caller.failed(fromEnding(end, this.name)),
       });
       rpc.sendLast(Buffer.alloc(0));
@@ -199,8 +200,15 @@ export class Node {
   }
 
   /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
-  async work(queue: string | undefined, listener: Listener<WorkResponse>): Promise<Rpc> {
+  async work(
+    queue: string | undefined,
+    listener: Listener<WorkResponse>,
+    signal: StopSignal,
+  ): Promise<Rpc> {
+    if (this.level.lacks(OLDEST_LEVEL))
+      await this.level.check(this.info(WORK_CHECK_MS, signal, UNCOUNTED), OLDEST_LEVEL);
     const metadata = { authorization: await this.credentials.authorization(), queue };
+    signal.throwIfAborted();
     return this.open().start(pathOf('work'), metadata, WorkResponse, {
       ...listener,
       headers: (headers) => this.hints.heard(headers, () => queue),
@@ -221,7 +229,9 @@ export class Node {
 
   close(): void {
     this.hints.close();
-    for (const node of [this, ...Object.values(this.pollConnections)]) node.reset();
+    this.isClosed = true;
+    this.reset();
+    for (const node of Object.values(this.pollConnections)) node.close();
   }
 
   /**

@@ -49,6 +49,8 @@ export interface CallOptions {
   waitForRoom?: boolean;
   /** For the error of a call that gives up. By default the wait begins with the call. */
   delay?: Delay;
+  /** The feature level that the request needs, if a node without it would ignore a field. */
+  level?: number | undefined;
 }
 
 interface RetryEvent {
@@ -226,7 +228,7 @@ export class Nodes implements Service {
       const patienceMs = this.attemptMs(node, timeoutMs) + waitMs;
       const limitMs = Math.min(patienceMs, Math.max(1, deadline - sent));
       try {
-        const response = await node.call(method, identified, limitMs, signal);
+        const response = await node.call(method, identified, limitMs, signal, options.level);
         const tookMs = performance.now() - sent;
         // Only a blocked event loop lets a response arrive after the limit.
         if (waitMs === 0 && tookMs <= limitMs) this.patience.answered(tookMs);
@@ -246,7 +248,7 @@ export class Nodes implements Service {
           ? []
           : this.inTurn(),
       overtaken: (node, winner) => this.overtaken(node, winner),
-      abandoned: () => (neverSent = false),
+      abandoned: (node) => (neverSent &&= node.level.known === 0),
     };
     // Read once, because the calls that wait out an election make the cluster seem slow.
     const silenceMs = this.patience.limitMs(OVERLAP_MS);
@@ -263,6 +265,8 @@ export class Nodes implements Service {
           leader = undefined;
           continue;
         }
+        // The next call may find an upgraded node.
+        if (error.reason === 'SERVER_TOO_OLD') this.moveFrom(node);
         if (!error.retryable || !REPEATED.has(error.reason))
           throw neverSent ? error : afterLostAnswer(error);
         // Another node may have room on its disk.
@@ -343,7 +347,7 @@ export class Nodes implements Service {
     return new Unavailable(
       `${method}: no answer from ${names} within ${waited}: ${cause.message}${doubt}`,
       {
-        reason: neverSent && !error.outcomeKnown ? 'NODE_UNAVAILABLE' : error.reason,
+        reason: neverSent && error.reason === 'OUTCOME_UNKNOWN' ? 'NODE_UNAVAILABLE' : error.reason,
         code: error.code,
         retryable: true,
         outcomeKnown: neverSent,

@@ -24,7 +24,7 @@ export interface Attempts<T> {
   /** A copy at `winner` has responded before `first`. */
   overtaken(first: Node, winner: Node): void;
   /** A copy is cancelled, but may still be executed. */
-  abandoned(): void;
+  abandoned(node: Node): void;
 }
 
 /** Has one listener. An AbortController for each call would cost too much CPU time. */
@@ -122,7 +122,7 @@ class Overlap<T> {
     for (const copy of this.open) {
       if (copy === deciding) continue;
       copy.abort();
-      this.attempts.abandoned();
+      this.attempts.abandoned(copy.node);
     }
   }
 }

@@ -3,12 +3,19 @@
 //   done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
 //              ▲   │ OUTBOX_FULL: a pause, then a new request id
 //              └───┤ no answer, or another limit: the same request id
-//                  └ refused: the job fails
+//                  └ refused: the job fails, or goes back if it needs an upgrade
 //
 // This is a call of its own, so a refusal cannot affect the Work stream or another job. Only a small
 // suspension or value tries the stream first, because a call costs several times as much CPU.
 
-import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from '../model/errors';
+import {
+  HoldfastError,
+  QueueFull,
+  TooLarge,
+  fromStatus,
+  lacksRoom,
+  needsUpgrade,
+} from '../model/errors';
 import { resultBeside } from '../model/follow_ups';
 import { toReport } from '../job/failures';
 import { JobState, StepKind } from '../generated/holdfast/v1/job';
@@ -22,7 +29,7 @@ import type { Change } from '../job/workflow/keeper';
 import type { Service } from '../transport/nodes';
 import { RequestSlot } from '../transport/request_slot';
 import type { Tried, Try } from './settlements';
-import type { Suspension, Verdict } from '../model/verdicts';
+import { type Suspension, type Verdict, postponement } from '../model/verdicts';
 import { pause } from '../model/real_time';
 
 const PAUSE_MS_MIN = 100;
@@ -65,9 +72,7 @@ async function attempt(service: Service, sending: Sending, requestId: string): P
 function afterRefusal(error: unknown, { subject }: Sending): End {
   if (!(error instanceof HoldfastError)) return { kind: 'fail', error };
   if (BURIED.includes(error.reason)) return { kind: 'bury', error };
-  if (error.code === 'UNIMPLEMENTED') {
-    return { kind: 'fail', error: tooOld(subject === 'follow-ups' ? subject : 'workflows') };
-  }
+  if (needsUpgrade(error)) return postponement(error.message);
   const { reason, code, outcomeKnown, field } = error;
   const message = `the server refused the job's ${subject}: ${error.message} (${reason})`;
   const Kind = error instanceof TooLarge ? TooLarge : HoldfastError;
@@ -128,7 +133,7 @@ export async function sendComplete(
     ? tryOnStream?.({ completeJob: sending.request })
     : undefined;
   if (trying === undefined) {
-    const end = await send(service, job, sending, goOn);
+    const end = await send(service, sending, goOn);
     const isReady = sending.response?.results?.[0]?.state === JobState.READY;
     return end === 'done' && verdict.kind === 'done' && isReady ? 'replay' : end;
   }
@@ -136,7 +141,7 @@ export async function sendComplete(
   if (typeof tried === 'number') return 'done';
   if (tried !== 'unanswered' && BURIED.includes(tried.reason)) return afterRefusal(tried, sending);
   // The call meets any other error again. It finds no lease if the first try was executed.
-  const end = await send(service, job, sending, goOn);
+  const end = await send(service, sending, goOn);
   const perhapsDone = tried === 'unanswered' || !tried.outcomeKnown;
   return end === 'lost' && perhapsDone ? 'done' : end;
 }
@@ -191,17 +196,17 @@ export async function sendSteps(
     const request = { lease, steps, children, cancel };
     const sending: Sending = { method: 'addSteps', subject: 'steps', request };
     // With the same id, the call gets the stream's outcome, or meets its error again.
-    const end = await repeat(service, job, sending, slot, requestId, goOn);
+    const end = await repeat(service, sending, slot, requestId, goOn);
     return { end, stepCount: sending.response?.stepCount ?? 0 };
   } finally {
     slot.free();
   }
 }
 
-async function send(service: Service, job: Job, sending: Sending, goOn: GoOn): Promise<End> {
+async function send(service: Service, sending: Sending, goOn: GoOn): Promise<End> {
   const slot = RequestSlot.take();
   try {
-    return await repeat(service, job, sending, slot, slot.nextId(), goOn);
+    return await repeat(service, sending, slot, slot.nextId(), goOn);
   } finally {
     slot.free();
   }
@@ -209,7 +214,6 @@ async function send(service: Service, job: Job, sending: Sending, goOn: GoOn): P
 
 async function repeat(
   service: Service,
-  job: Job,
   sending: Sending,
   slot: RequestSlot,
   requestId: string,
@@ -224,9 +228,8 @@ async function repeat(
     const deletes = sending.subject === 'follow-ups';
     if (perhapsDone && deletes && error.reason === 'JOB_NOT_FOUND') return 'done';
     if (LEASE_ENDED.includes(error.reason) || error.reason === 'CLIENT_CLOSED') return 'lost';
-    // The job shows that the cluster has the level, so its leader is about to learn it.
-    const lags = error.reason === 'FEATURE_LEVEL_TOO_LOW' && job.keeper?.state().allowsWaits;
-    if (!error.retryable && !lags) return afterRefusal(error, sending);
+    // The node that has sent the job is not too old, and a retry moves on to it.
+    if (!error.retryable && error.reason !== 'SERVER_TOO_OLD') return afterRefusal(error, sending);
     perhapsDone ||= !error.outcomeKnown;
     // The cluster remembers this answer for the request id.
     if (error instanceof QueueFull) requestId = slot.nextId();

@@ -8,7 +8,7 @@ import type { HeldJob } from './held_job';
 import type { LoopSetup } from './loop_setup';
 import type { Service } from '../transport/nodes';
 import type { Runs } from './runs';
-import { Snooze, Unfinished, type Verdict } from '../model/verdicts';
+import { Snooze, Unfinished, type Verdict, withVerdict } from '../model/verdicts';
 import { leaseLost } from './work_reports';
 
 /** Jobs that wait for room cost credits only beyond this. It takes many blocked queues to reach it. */
@@ -57,18 +57,18 @@ export class Completions {
       else held.cancel(this.mayWait() ? 'lease' : 'close', leaseLost(held, why));
       throw held.job.cancellation.reason ?? leaseLost(held, why);
     }
-    if (end.kind === 'return') throw new Snooze();
+    if (end.kind === 'return') throw withVerdict(new Snooze(), end);
     if (end.kind === 'bury') held.burial = end;
     throw new Unfinished(describeError(end.error).message, { cause: end.error });
   }
 
   /** How many credits these jobs and those that wait in runs take, and the queues to skip. */
-  load(runs: Runs, { canSkip }: { canSkip: boolean }): { jobs: number; skipped: string[] } {
+  load(runs: Runs): { jobs: number; skipped: string[] } {
     const { prefetch, calls } = this.options;
     const running = this.options.concurrency * (calls.maxJobs ?? 1);
     let [inRuns, completing] = [runs.waiting.size, this.jobs.size];
     let skipped: string[] = [];
-    if (canSkip && this.blocked.size > 0) {
+    if (this.blocked.size > 0) {
       // These jobs count against their own queue, and take no room from the others.
       const behind = runs.behind(this.blocked);
       for (const jobs of behind.values()) inRuns -= jobs;

@@ -77,9 +77,7 @@ export class Connection implements StreamOwner {
       : [];
     const stream = new WorkStream(node, this, new StreamWatch(node, this.nodes.patience, others));
     this.inUse = stream;
-    stream
-      .open(this.follower?.queue, !this.conversation.keepsJobs)
-      .catch((error: unknown) => this.ended(stream, error as HoldfastError));
+    void stream.open(this.follower?.queue, !this.conversation.keepsJobs);
   }
 
   /** Handlers that end in the same turn share a message, and their next jobs share a sync. */

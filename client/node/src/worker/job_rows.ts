@@ -23,16 +23,13 @@ export class JobRows implements StepKeeper {
     private readonly message: JobMessage,
     private readonly holder: Holder,
   ) {
-    const { allowsWaits = false, resendChildren = false, logMicros = 0n } = message;
-    const resendsChildren = resendChildren || !allowsWaits;
+    const { resendChildren = false, logMicros = 0n } = message;
     this.known = {
       rows: [],
       nowMicros: logMicros,
       clockMicros: logMicros,
-      allowsWaits,
-      allowsUnreadRows: message.allowsUnreadRows ?? false,
       hasKey: Boolean(message.dedupKey),
-      resendsChildren,
+      resendsChildren: resendChildren,
     };
   }
 
@@ -45,9 +42,9 @@ export class JobRows implements StepKeeper {
     const { steps = [], stepsOffset = 0 } = this.message;
     const isWhole = stepsOffset === 0 && steps.length > 0;
     const rows = isWhole ? steps : await this.readMissing(steps, stepsOffset);
-    if (!isWhole && rows[0]?.logMicros) this.cacheable = rows.length;
+    if (!isWhole) this.cacheable = rows.length;
     this.append(rows);
-    this.held.job.isReplaying = this.known.allowsWaits;
+    this.held.job.isReplaying = true;
     if (rows[0]?.kind !== StepKind.RESTART) return;
     const { format, value = Buffer.alloc(0) } = rows[0].result ?? {};
     const json = format === ResultFormat.TEXT ? JSON.stringify(String(value)) : !format && 'null';
@@ -65,9 +62,9 @@ export class JobRows implements StepKeeper {
     const { steps, readsBack } = change;
     if (!isEmpty(change)) {
       const count = await this.holder.addSteps(held, change);
-      if (count > 0 && steps.some(({ kind }) => kind === StepKind.VALUE))
+      if (steps.some(({ kind }) => kind === StepKind.VALUE))
         held.job.countedFailures = held.job.countedLosses = 0;
-      if (count === 0 || (!readsBack && count === known.rows.length + steps.length)) {
+      if (!readsBack && count === known.rows.length + steps.length) {
         // No timer is running, so this time puts the rows in the same order as their real one.
         for (const row of steps) row.logMicros = known.nowMicros;
         this.append(steps);

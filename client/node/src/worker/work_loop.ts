@@ -163,7 +163,7 @@ export class WorkLoop implements Conversation, Loop {
 
   compose(stream: WorkStream): WorkRequest | undefined {
     const stopping = this.stoppingSince !== undefined;
-    const { jobs, skipped } = this.completions.load(this.runs, stream);
+    const { jobs, skipped } = this.completions.load(this.runs);
     const most = UNSETTLED_MAX - this.settlements.size + 1;
     const room = this.slots.room(this.arrivals.checking + jobs, most);
     // Before the first response a stream has no key, so a job that is lost on it would be stranded.
@@ -196,7 +196,7 @@ export class WorkLoop implements Conversation, Loop {
     for (const notice of response.cancelled ?? []) {
       notify(notice.leaseContinues ? [...jobs, ...this.completions.jobs] : jobs, notice);
     }
-    // The end of a run may have left jobs to give back, and the window may allow a skip.
+    // The end of a run may have left jobs to give back, and the window allows credits.
     // Shared calls have so many verdicts in flight that each result may free credits.
     const isShared = this.options.calls.maxJobs !== undefined;
     if (this.settlements.hasUnsent || response.window || isShared) this.connection.flush();
@@ -256,7 +256,7 @@ export class WorkLoop implements Conversation, Loop {
 
   private tryOnStream(action: Try): Promise<Tried> | undefined {
     const { stream } = this.connection;
-    if (this.over || !stream || (action.addSteps && !stream.addsSteps)) return undefined;
+    if (this.over || !stream) return undefined;
     this.connection.flush();
     return this.settlements.tryOnce(action);
   }

@@ -5,7 +5,7 @@ import { HoldfastError, LeaseLost } from '../model/errors';
 import type { Report } from '../job/events';
 import { CancelReason } from '../generated/holdfast/v1/work';
 import type { HeldJob } from './held_job';
-import type { Verdict } from '../model/verdicts';
+import { type Verdict, postponed } from '../model/verdicts';
 
 export const COUNTS = {
   done: 'done',
@@ -43,6 +43,10 @@ export function reportSettled(
     report({ kind: 'cancelled', message: `${held.job.describe()} is cancelled`, job: held.job });
   } else if (outcome === 'lost') {
     reportLost(report, held, 'its lease had ended before the verdict arrived');
+  } else if (verdict.kind === 'return' && verdict.postponedBy !== undefined) {
+    const error = postponed(verdict.postponedBy);
+    const message = `${held.job.describe()} is returned: ${error.message}`;
+    report({ kind: 'returned', message, job: held.job, error });
   } else if (verdict.kind !== 'fail' && verdict.kind !== 'bury') {
     const kind = COUNTS[verdict.kind];
     report({ kind, message: `${held.job.describe()} is ${kind}`, job: held.job });

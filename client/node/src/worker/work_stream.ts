@@ -8,7 +8,7 @@ import { fromEnding } from '../transport/call_error';
 import { toBytes } from '../transport/messages';
 import type { Node } from '../transport/node';
 import { ReceivedLeases } from './received_leases';
-import type { Rpc } from '../transport/rpc';
+import type { Listener, Rpc } from '../transport/rpc';
 import type { StreamWatch } from './stream_watch';
 
 export interface StreamOwner {
@@ -24,10 +24,6 @@ export class WorkStream {
   credits = 0;
   /** The abandoned handlers that the node knows of. */
   abandoned = 0;
-  /** The node can skip queues. */
-  canSkip = false;
-  /** The node takes steps on this stream. */
-  addsSteps = false;
   /** The queues that it skips, with spaces between them. */
   skipped = '';
   subscribed = false;
@@ -45,6 +41,7 @@ export class WorkStream {
   /** The node has ended it without an error, so all its jobs have arrived. */
   endedInOrder = false;
   private call: Rpc | undefined;
+  private readonly opening = new AbortController();
   private writing = false;
   private closing = false;
   private over = false;
@@ -55,9 +52,9 @@ export class WorkStream {
     readonly watch: StreamWatch,
   ) {}
 
-  /** `queue`: whose leader it follows. */
+  /** `queue`: whose leader it follows. Never rejects. */
   async open(queue: string | undefined, waitsForPing: boolean): Promise<void> {
-    this.call = await this.node.work(queue, {
+    const listener: Listener<WorkResponse> = {
       waitsForPing,
       message: (response) => this.receive(response),
       ended: (end) => {
@@ -65,7 +62,13 @@ export class WorkStream {
         this.endedInOrder = end.code === StatusCode.OK && this.answered;
         this.end(this.endedInOrder ? undefined : fromEnding(end, this.node.name));
       },
-    });
+    };
+    try {
+      this.call = await this.node.work(queue, listener, this.opening.signal);
+    } catch (error) {
+      this.end(error as HoldfastError);
+      return;
+    }
     if (this.over) this.call.cancel();
     else this.flush();
   }
@@ -112,8 +115,6 @@ export class WorkStream {
     this.answered = true;
     this.watch.heard();
     this.node.succeeded();
-    if (response.window?.skipsQueues) this.canSkip = true;
-    if (response.window?.addsSteps) this.addsSteps = true;
     this.key ??= response.window?.streamKey;
     this.leases.add(response.jobs ?? []);
     for (const { lease, leaseContinues } of response.cancelled ?? []) {
@@ -128,6 +129,7 @@ export class WorkStream {
   private end(error: HoldfastError | undefined): void {
     if (this.over) return;
     this.over = true;
+    this.opening.abort();
     this.watch.close();
     this.owner.ended(this, error && this.node.failed(error));
   }

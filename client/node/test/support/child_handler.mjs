@@ -3,7 +3,7 @@
 import { execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
-import { Bury, Retry, Return } from '../../dist/index.mjs';
+import { Bury, Retry, Snooze } from '../../dist/index.mjs';
 
 function block() {
   writeSync(1, `blocking in ${process.pid}\n`);
@@ -36,7 +36,7 @@ const ACTIONS = {
   error: () =>
     Promise.reject(Object.assign(new RangeError('too far', { cause: 'a reason' }), { code: 7 })),
   retry: () => new Retry('busy', { delay: '1h' }),
-  return: () => Promise.reject(new Return({ delay: '1h' })),
+  return: () => Promise.reject(new Snooze({ delay: '1h' })),
   bury: () => Promise.reject(new Bury('hopeless')),
   exit: () => process.exit(3),
   kill: () => process.kill(process.pid, 'SIGKILL'),

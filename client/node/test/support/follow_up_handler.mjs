@@ -1,13 +1,13 @@
 // A handler that notes a follow-up, and then ends as its job says.
 
-import { Bury, Retry, Return, Skip } from '../../dist/index.mjs';
+import { Bury, Retry, Snooze, Skip } from '../../dist/index.mjs';
 
 const THROWN = {
   done: () => undefined,
   skip: () => new Skip(),
   error: () => new Error('error'),
   retry: () => new Retry(),
-  return: () => new Return({ delay: '1h' }),
+  return: () => new Snooze({ delay: '1h' }),
   bury: () => new Bury('bury'),
   refused: () => undefined,
   forgiven: () => new Error('forgiven'),

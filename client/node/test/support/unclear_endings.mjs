@@ -6,14 +6,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { PassThrough, Readable, Writable, pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Bury, Retry, Return, Skip } from '../../dist/index.mjs';
+import { Bury, Retry, Snooze, Skip } from '../../dist/index.mjs';
 
 const marks = new AsyncLocalStorage();
 const later = (value) => nextTurn(value);
 const fail = (error = new Error('on purpose')) => Promise.reject(error);
 const failLater = (error) => later().then(() => fail(error));
 const group = (...errors) => fail(new AggregateError(errors));
-const snooze = () => new Return({ delay: '1h' });
+const snooze = () => new Snooze({ delay: '1h' });
 const generator = function* () {};
 const shell = (command) => spawn('sh', ['-c', command]);
 const source = () => Readable.from([1, 2]).map(later);

@@ -1,11 +1,11 @@
-// How calls travel: enqueues on a stream, crowds of waits, and servers that are too old.
+// How calls travel: enqueues on a stream, and crowds of waits.
 
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Client, HoldfastError, Item, TooLarge } from '../../dist/modules/index.js';
-import { all, startCluster, until } from '../support/cluster.mjs';
+import { Client, HoldfastError, TooLarge } from '../../dist/modules/index.js';
+import { startCluster, until } from '../support/cluster.mjs';
 import { startProgram } from '../support/program.mjs';
 
 const { EnqueueStream } = createRequire(import.meta.url)(
@@ -213,50 +213,6 @@ test('a crowd of waits starts a few polls in each turn of the event loop', LIMIT
   assert.ok(mock.callCount() < 100, `${mock.callCount()} polls`);
   await hf.delete((await hf.reserve('crowd'))[0], { result: 5 });
   assert.deepEqual(new Set(await Promise.all(waits)), new Set([5]));
-});
-
-test('options that an old server would ignore are refused', LIMIT, async (t) => {
-  const hf = connect(t);
-  const node = hf.service.current;
-  const call = node.call.bind(node);
-  const unknown = new HoldfastError('', { reason: 'OUTCOME_UNKNOWN', code: 'UNIMPLEMENTED' });
-  const old = t.mock.method(node, 'call', (method, ...rest) =>
-    method === 'waitForJob' ? Promise.reject(unknown) : call(method, ...rest),
-  );
-  const refused = (promise, name) =>
-    assert.rejects(promise, {
-      reason: 'SERVER_TOO_OLD',
-      outcomeKnown: true,
-      message: RegExp(name),
-    });
-  for (const name of ['group', 'keepFinished', 'maxDelay']) {
-    await refused(hf.enqueue('old', 0, { [name]: '1h' }), name);
-  }
-  await refused(hf.enqueueAndWait('old'), 'waits');
-  await refused(hf.enqueue('old', 0, { typedAttributes: { n: { type: 't', value: 1 } } }), 'typed');
-  await refused(hf.updateQueue('old', { maxJobs: 1, expectedRevision: 1 }), 'expectedRevision');
-  await refused(hf.purgeQueue('old', [], { forgetDedupKeys: true }), 'forgetDedupKeys');
-  const enqueue = (fields) => hf.call('enqueue', { queue: 'old', jobs: [{}], ...fields });
-  await refused(enqueue({ mustExist: true }), 'mustExist');
-  await refused(enqueue({ jobs: [{ envelope: { traceHeader: 't' } }] }), 'envelope');
-  await refused(hf.putSchedule('old', 's', 0, { every: '1h', group: 'a' }), 'group');
-  await refused(all(hf.listJobs('old', 'ready', { group: 'a' })), 'group');
-  await refused(hf.enqueueMany('old', [1, new Item(2, { group: 'a' }), 3]), 'group');
-  old.mock.restore();
-  await hf.enqueue('old', 4, { group: 'a' });
-  const added = (await all(hf.listJobs('old', 'ready'))).map(({ body }) => Number(body));
-  assert.deepEqual(added.sort(), [1, 3, 4]);
-});
-
-test('a node of an older version gets no newer field', LIMIT, async (t) => {
-  const hf = connect(t);
-  const old = t.mock.method(hf.service.current, 'version', async () => '0.2.10');
-  await hf.batch('older', 'plain').add(0, { group: 'g' });
-  const addStrict = () => hf.batch('older', 'strict', { strict: true }).add(0);
-  await assert.rejects(addStrict(), { reason: 'SERVER_TOO_OLD', outcomeKnown: true });
-  assert.equal((await all(hf.listBatches('older'))).length, 1);
-  old.mock.restore();
-  await addStrict();
 });
 
 test('a stream serves a token function until the token changes', LIMIT, async (t) => {

@@ -21,6 +21,8 @@ async function connect(t, faultFor) {
   }
   const hf = new Client(endpoints, { onEvent: () => {}, timeout: '1h' });
   t.after(() => hf.close());
+  // A slow check of the first node would let a copy arrive before the original.
+  for (const { level } of hf.service.inTurn()) level.known = 9;
   return hf;
 }
 

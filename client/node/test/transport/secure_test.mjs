@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
 import { credentials } from '@grpc/grpc-js';
-import { Client, FakeHoldfast, Return, Worker } from '../../dist/index.mjs';
+import { Client, FakeHoldfast, Snooze, Worker } from '../../dist/index.mjs';
 import { startCluster, until } from '../support/cluster.mjs';
 import { ownStatus } from '../support/proxy.mjs';
 
@@ -148,7 +148,7 @@ test('a worker outlives its token if it can get another', async (t) => {
   const onEvent = ({ kind }) => (connections += kind === 'connected');
   const hf = new Client(cluster.endpoints, { tls, token: () => token, onEvent });
   t.after(() => hf.close());
-  new Worker(hf, 'rotate', () => new Return({ holdQueue: '1d' }), { name: 'mailer' });
+  new Worker(hf, 'rotate', () => new Snooze({ holdQueue: '1d' }), { name: 'mailer' });
   await until(() => connections === 1);
   assert.match(holdfast('workers', '--format=json'), /mailer/);
   token = root;
@@ -278,10 +278,13 @@ test('the token goes with each call, and a refusal ends a worker', async () => {
   const token = () => `number ${++asked}`;
   const hf = new Client(await listen(server), { token, onEvent: () => undefined });
   await assert.rejects(hf.getQueue('q'), { code: 'UNAUTHENTICATED', retryable: false });
+  assert.deepEqual([...seen], ['/holdfast.v1.Admin/GetNodeInfo Bearer number 1']);
+  hf.service.current.level.known = 9;
+  await assert.rejects(hf.getQueue('q'), { code: 'UNAUTHENTICATED', retryable: false });
   const worker = new Worker(hf, 'q', () => undefined);
   await assert.rejects(worker.run(), { code: 'UNAUTHENTICATED', message: 'who are you' });
   await hf.close();
   server.close();
-  assert.ok(seen.has('/holdfast.v1.Holdfast/GetQueue Bearer number 1'));
+  assert.ok(seen.has('/holdfast.v1.Holdfast/GetQueue Bearer number 2'));
   assert.ok([...seen].some((line) => line.startsWith('/holdfast.v1.Holdfast/Work Bearer')));
 });

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
-import { Bury, Client, FakeHoldfast, Retry, Return, Skip, Worker } from '../../dist/index.mjs';
+import { Bury, Client, FakeHoldfast, Retry, Snooze, Skip, Worker } from '../../dist/index.mjs';
 import { startCluster, until } from '../support/cluster.mjs';
 import { HANDLERS, MIDDLEWARE } from '../support/forms.mjs';
 
@@ -150,7 +150,7 @@ test('a handler that expects a callback is refused at once', () => {
 test('no middleware drops an outcome, whether it is thrown or returned', async () => {
   const outcomes = [
     [() => new Retry({ delay: '1h' }), 'delayed'],
-    [() => new Return({ delay: 1e300 }), 'delayed'],
+    [() => new Snooze({ delay: 1e300 }), 'delayed'],
     [() => new Bury('no'), 'buried'],
   ];
   for (const [around, middleware] of Object.entries(MIDDLEWARE)) {

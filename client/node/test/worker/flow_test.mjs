@@ -139,18 +139,6 @@ test('the rest of a blocked run takes no slot', async (t) => {
   );
 });
 
-test('a server that cannot skip gets no more credits', async (t) => {
-  const { received } = WorkLoop.prototype;
-  t.mock.method(WorkLoop.prototype, 'received', function (stream, response) {
-    stream.canSkip = false;
-    received.call(this, stream, response);
-  });
-  const { worker, ran, stream } = serve(t, (await atQuota(t)).hf);
-  await until(() => worker.loops[0].completions.blocked.size === 4);
-  stream().flush();
-  assert.deepEqual([stream().credits, stream().skipped, ran.length], [0, '', 4]);
-});
-
 test('a cancel ends the wait of a Complete', async (t) => {
   const { admin, hf } = await atQuota(t, { group: 'tenant' });
   await admin.updateQueue('a', { cancelMode: 'wait', groupOrdered: true });
@@ -265,22 +253,6 @@ test('a batch waits for a duplicate', async () => {
   const third = client.batch('sync', 'third', { strict: true });
   await assert.rejects(third.add(0, { dedupKey: 'plain' }), { reason: 'JOB_IN_OTHER_BATCH' });
   await assert.rejects(third.close(), { reason: 'BATCH_INCOMPLETE' });
-});
-
-test('a server that ignores strict is named', async (t) => {
-  const call = client.service.call.bind(client.service);
-  t.mock.method(client.service, 'call', async (method, request) => ({
-    ...(await call(method, request)),
-    strict: false,
-  }));
-  for (const attempt of [
-    () => client.batch('old', 'b', { strict: true }).add(0),
-    () => client.batch('old', 'b', { strict: true }).close(),
-  ]) {
-    await assert.rejects(attempt, { reason: 'SERVER_TOO_OLD' });
-  }
-  const { state, total } = await client.getBatch('old', 'b');
-  assert.deepEqual([state, total], ['open', 0]);
 });
 
 /** Runs split.mjs. It dies in one call of the batch, if `point` names one. */

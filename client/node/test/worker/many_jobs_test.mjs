@@ -16,7 +16,7 @@ import {
   HoldfastError,
   Item,
   Retry,
-  Return,
+  Snooze,
   Skip,
   Worker,
   startTemporaryNode,
@@ -105,7 +105,7 @@ test('queues that share one slot do not keep each other from filling up', async 
 test('each job has its own verdict, result and follow-ups', async (t) => {
   const ids = await hf.enqueueMany('own', range(6), { keepFinished: '1h' });
   const later = { delay: '1h' };
-  const errors = [new Retry(later), new Return(later), new Bury('no'), Skip];
+  const errors = [new Retry(later), new Snooze(later), new Bury('no'), Skip];
   const handler = (jobs) =>
     jobs.reverse().map(async (job) => {
       if (job.data < 4) job.fail(errors[job.data]);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Client, Return, Snooze, Worker } from '../../dist/index.mjs';
+import { Client, Snooze, Worker } from '../../dist/index.mjs';
 import { all, startCluster, until } from '../support/cluster.mjs';
 import { startProgram } from '../support/program.mjs';
 
@@ -96,7 +96,6 @@ test('Snooze gives the job back without a failure, with its delay and its hold',
   );
   assert.ok(jobs.every(({ readyAt }) => readyAt - Date.now() > 3_000_000));
   assert.ok((await hf.getQueue('snoozed')).heldUntil);
-  assert.ok(verdicts[0] instanceof Return);
   for (const delay of ['soon', -1, new Date()]) {
     assert.throws(() => new Snooze(delay), /^TypeError: delay/);
   }

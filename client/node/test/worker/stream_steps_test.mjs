@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Client, Worker, startTemporaryNode } from '../../dist/modules/index.js';
 import { WorkStream } from '../../dist/modules/worker/work_stream.js';
-import { ownStatus, startProxy } from '../support/proxy.mjs';
 
 let node;
 let queues = 0;
@@ -36,10 +35,6 @@ test('a small value needs no call', async (t) => assert.equal(await countCalls(t
 test('a large value is a call', async (t) =>
   assert.equal(await countCalls(t, 'x'.repeat(9_000)), 1));
 
-test('an old server gets a call', async (t) => {
-  assert.equal(await countCalls(t, 1, ({ window }) => delete window?.addsSteps), 1);
-});
-
 test('a value is stored once if the stream breaks before its result', async (t) => {
   const cut = ({ results }, stream) => results[0]?.stepCount && stream.cancel();
   assert.equal(await countCalls(t, 1, cut), 1);
@@ -48,21 +43,4 @@ test('a value is stored once if the stream breaks before its result', async (t) 
 test('a value is stored once if its outcome is unknown', async (t) => {
   const doubt = ({ results: [result] }) => result?.stepCount && (result.error = { code: 2 });
   assert.equal(await countCalls(t, 1, doubt), 1);
-});
-
-test('a job does not pay for a leader that lags in an upgrade', async (t) => {
-  const lagging = new Set(['AddSteps', 'Complete']);
-  const status = ownStatus(9, 'FEATURE_LEVEL_TOO_LOW', 'this needs feature level 8');
-  const reject = (stream) =>
-    stream.respond({ 'content-type': 'application/grpc', ...status }, { endStream: true });
-  t.after(() => hf.close());
-  const endpoint = await startProxy(t, node.endpoint, (method) => lagging.delete(method) && reject);
-  const hf = new Client(endpoint, { followLeaders: false, onEvent: () => {} });
-  new Worker(hf, 'lag', async (job) => {
-    await job.step('large', () => 'x'.repeat(9_000));
-    job.followUp('lag.next', 0);
-    return job.attempt;
-  });
-  assert.equal(await hf.enqueueAndWait('lag', 0, { timeout: '60s' }), 1);
-  assert.equal(lagging.size, 0);
 });

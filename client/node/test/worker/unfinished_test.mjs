@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { runInNewContext } from 'node:vm';
-import { Client, FakeHoldfast, Return, Skip, Worker } from '../../dist/index.mjs';
+import { Client, FakeHoldfast, Snooze, Skip, Worker } from '../../dist/index.mjs';
 import { startCluster, until } from '../support/cluster.mjs';
 import handle, { ENDINGS, LATE_ENDINGS } from '../support/unclear_endings.mjs';
 
@@ -180,5 +180,5 @@ test("middleware's own promises count, and it cannot forgive a verdict in a grou
   const forgives = (_job, next) => next().catch(() => {});
   const rejecting = (...errors) => drainOne(() => errors.map((e) => Promise.reject(e)), forgives);
   assert.equal((await rejecting(new Error('a'), new Error('b'))).left, undefined);
-  assert.equal((await rejecting(new Error('a'), new Return())).left.failures, 1);
+  assert.equal((await rejecting(new Error('a'), new Snooze())).left.failures, 1);
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Bury, Client, Retry, Return, Worker } from '../../dist/index.mjs';
+import { Bury, Client, Retry, Snooze, Worker } from '../../dist/index.mjs';
 import { startCluster, until } from '../support/cluster.mjs';
 import { startProgram } from '../support/program.mjs';
 
@@ -105,13 +105,13 @@ test('an exception is a failure, reported with its text, and the job comes back'
   assert.match(failed.error.message, /no such person/);
 });
 
-test('Retry, Return and Bury do what they say', async () => {
+test('Retry, Snooze and Bury do what they say', async () => {
   for (const data of ['retry', 'return', 'bury']) await client.enqueue('fates', data);
   let ran = 0;
   const handler = (job) => {
     ran += 1;
     if (job.data === 'retry') throw new Retry({ delay: '1h' });
-    if (job.data === 'return') throw new Return({ delay: '2h' });
+    if (job.data === 'return') throw new Snooze({ delay: '2h' });
     throw new Bury('never again');
   };
   await work('fates', handler, () => ran === 3);

@@ -2,7 +2,6 @@
 
 import type { GroupOverrides, JobGroup } from '../../generated/holdfast/v1/queue';
 import { fromTimestamp } from '../../model/duration';
-import { type HoldfastError, tooOld } from '../../model/errors';
 import { OptionNames } from '../../model/options';
 import { optional, show, toFlag, toGroup, toText, toUint64 } from '../../model/values';
 import type { Caller } from '../caller';
@@ -24,7 +23,6 @@ export interface GroupInfo {
   holdingJobId: number | undefined;
   /** When the hold ends, the rate allows a job, the holding job is retried, or its lease expires. */
   waitEndsAt: Date | undefined;
-  // The rest is optional so that programs which build a GroupInfo for 0.2 still compile.
   /** Its own limit. Undefined: the queue's `groupMaxReserved` applies. */
   maxReserved?: number | 'unlimited' | undefined;
   /** Its own rate. Undefined: the queue's `groupMaxRate` applies. */
@@ -120,13 +118,7 @@ async function overrideGroup(
   updateMask: string[],
 ): Promise<GroupInfo> {
   const names = { queue: toText(queue, 'queue'), group: toText(group, 'group') };
-  try {
-    return toInfo(await client.service.call('updateGroup', { ...names, overrides, updateMask }));
-  } catch (error) {
-    throw (error as HoldfastError).code === 'UNIMPLEMENTED'
-      ? tooOld("a group's own limits or pause")
-      : error;
-  }
+  return toInfo(await client.service.call('updateGroup', { ...names, overrides, updateMask }));
 }
 
 /** @internal */

@@ -10,8 +10,8 @@ import {
 } from '../../job/job_info';
 import { toBody } from '../../model/codec';
 import { toDuration } from '../../model/duration';
-import { type HoldfastError, fromStatus, tooOld, withHistoryHint } from '../../model/errors';
-import { type ChildKey, type JobKey, asKey, ifKeyIgnored } from '../../model/job_key';
+import { fromStatus, withHistoryHint } from '../../model/errors';
+import { type ChildKey, type JobKey, asKey } from '../../model/job_key';
 import { toAttributes } from '../../model/job_spec';
 import { OptionNames } from '../../model/options';
 import {
@@ -145,7 +145,7 @@ export async function getJob(
     withLog: optional(toFlag, set.withLog, 'withLog'),
   };
   const { job = {} } = await client.service.call('peek', request).catch((error: unknown) => {
-    throw withHistoryHint(ifKeyIgnored(error, key), request.withFinished ?? false);
+    throw withHistoryHint(error, request.withFinished ?? false);
   });
   return toJobInfo(job, client.codec);
 }
@@ -194,9 +194,7 @@ export async function cancelJob(client: Caller, id: number | JobKey | ChildKey):
   const key = asKey(id);
   const jobIds = key ? [] : [BigInt(toId(id))];
   const request = { jobIds, key, cancelReserved: true, keepFinished: toDuration(KEEP_MS) };
-  const { results } = await client.service.call('deleteJobs', request).catch((error: unknown) => {
-    throw ifKeyIgnored(error, key);
-  });
+  const { results } = await client.service.call('deleteJobs', request);
   const status = results?.[0]?.error;
   const error = status && fromStatus(status);
   if (error !== undefined && error.reason !== 'JOB_NOT_FOUND') throw error;
@@ -207,9 +205,7 @@ export async function cancelJob(client: Caller, id: number | JobKey | ChildKey):
 export async function rerunJob(client: Caller, id: number): Promise<number> {
   const request = { jobId: BigInt(toId(id)) };
   const answer = await client.service.call('rerunJob', request).catch((error: unknown) => {
-    throw (error as HoldfastError).code === 'UNIMPLEMENTED'
-      ? tooOld('history')
-      : withHistoryHint(error);
+    throw withHistoryHint(error);
   });
   return Number(answer.jobId);
 }
@@ -232,8 +228,6 @@ export async function editJob(
     priority: optional(toUint32, set.priority, 'priority'),
     allowReordering: optional(toFlag, set.allowReordering, 'allowReordering'),
   };
-  const response = await client.service.call('editJob', request).catch((error: unknown) => {
-    throw (error as HoldfastError).code === 'UNIMPLEMENTED' ? tooOld('edits') : error;
-  });
+  const response = await client.service.call('editJob', request);
   return Number(response.jobId);
 }

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { PushMode, PushPace } from '../../generated/holdfast/push/v1/push';
 import { type Span, optionalDuration } from '../../model/duration';
-import { HoldfastError, tooOld, withHistoryHint } from '../../model/errors';
+import { withHistoryHint } from '../../model/errors';
 import { OptionNames } from '../../model/options';
 import {
   type IronMqQueue,
@@ -25,10 +25,10 @@ import {
   toUint32,
   wholeNumber,
 } from '../../model/values';
-import type { RequestOf, ResponseOf, UnaryMethod } from '../../transport/node';
+import type { RequestOf } from '../../transport/node';
 import type { Caller } from '../caller';
 
-/** 0 means the default. On version 0.2, the options after `expectedVersion` are `SERVER_TOO_OLD`. */
+/** 0 means the default. */
 export interface PushOptions {
   /** Replaces all of them. A string is a URL. */
   subscribers?: readonly (Subscriber | string | URL)[];
@@ -58,7 +58,7 @@ export interface PushOptions {
   errorQueue?: string;
   /** The queue pushes as IronMQ does. `false` turns that off. */
   ironmq?: IronMqQueue | false;
-  /** `fixed` uses the whole concurrency at once. By default `adaptive`. Needs version 0.4. */
+  /** `fixed` uses the whole concurrency at once. By default `adaptive`. */
   pace?: 'adaptive' | 'fixed';
 }
 
@@ -73,15 +73,6 @@ const SECRET_BYTES = 32;
 const MODES = { multicast: PushMode.MULTICAST, unicast: PushMode.UNICAST };
 const PACES = { adaptive: PushPace.ADAPTIVE, fixed: PushPace.FIXED };
 
-// Version 0.2 rejects a mask that names one of these.
-const NEWER_SETTINGS = [
-  'sendAttributes',
-  'noRetryStatuses',
-  'secretPerSubscriber',
-  'errorQueue',
-  'ironmq',
-  'pace',
-] as const;
 const SETTINGS = [
   'subscribers',
   'mode',
@@ -89,7 +80,12 @@ const SETTINGS = [
   'ackTime',
   'timeout',
   'concurrency',
-  ...NEWER_SETTINGS,
+  'sendAttributes',
+  'noRetryStatuses',
+  'secretPerSubscriber',
+  'errorQueue',
+  'ironmq',
+  'pace',
 ] as const;
 const UPDATE_OPTIONS = new OptionNames<PushOptions>(
   'updatePush',
@@ -109,12 +105,6 @@ const ROTATE_OPTIONS = new OptionNames<RotatePushSecretOptions>('rotatePushSecre
   'secret',
   'keepOld',
 ]);
-/** What a server lacks that does not know a call. By default push. */
-const FEATURES: Partial<Record<UnaryMethod, string>> = {
-  rotateSubscriberSecret: "a subscriber's secret",
-  putSubscriber: 'subscribe',
-  deleteSubscriber: 'unsubscribe',
-};
 
 /** An empty one, as from an unset variable, would silently stand for a random one. */
 function toSecret(secret: string, name: string): string {
@@ -124,10 +114,6 @@ function toSecret(secret: string, name: string): string {
 
 function toSubscriberSecrets(set: PushOptions): Record<string, string> {
   const given = Object.entries(toObject(set.subscriberSecrets ?? {}, 'subscriberSecrets'));
-  // An old server rejects that setting, but it would ignore the secrets.
-  if (given.length > 0 && !set.secretPerSubscriber) {
-    throw new TypeError('subscriberSecrets needs secretPerSubscriber: true in the same call');
-  }
   return Object.fromEntries(
     given.map(([name, secret]) => [name, toSecret(secret, 'a value of subscriberSecrets')]),
   );
@@ -160,20 +146,6 @@ function toVersion(version: bigint, name: string): bigint {
   return BigInt(wholeNumber(version, name, 0, Number.MAX_SAFE_INTEGER));
 }
 
-async function callPush<M extends UnaryMethod>(
-  client: Caller,
-  method: M,
-  request: RequestOf<M>,
-): Promise<ResponseOf<M>> {
-  try {
-    return await client.service.call(method, request);
-  } catch (error) {
-    throw error instanceof HoldfastError && error.code === 'UNIMPLEMENTED'
-      ? tooOld(FEATURES[method] ?? 'push')
-      : error;
-  }
-}
-
 /** @internal */
 export async function updatePush(
   client: Caller,
@@ -181,7 +153,7 @@ export async function updatePush(
   options: PushOptions,
 ): Promise<PushInfo> {
   const set = UPDATE_OPTIONS.read(options);
-  const update = callPush(client, 'updatePush', {
+  const answer = await client.service.call('updatePush', {
     queue: toText(queue, 'queue'),
     settings: {
       subscribers: toList(set.subscribers ?? [], 'subscribers', toSubscriber),
@@ -204,13 +176,7 @@ export async function updatePush(
     subscriberSecrets: toSubscriberSecrets(set),
     expectedVersion: optional(toVersion, set.expectedVersion, 'expectedVersion'),
   });
-  try {
-    return toInfo(await update, false);
-  } catch (error) {
-    throw error instanceof HoldfastError && error.field?.startsWith('update_mask.paths[')
-      ? tooOld(NEWER_SETTINGS.filter((name) => name in set).join(', '))
-      : error;
-  }
+  return toInfo(answer, false);
 }
 
 /** @internal */
@@ -221,13 +187,13 @@ export async function subscribe(
 ): Promise<Subscription> {
   const queue = toText(topic, 'topic');
   const request = { queue, subscriber: toSubscriber(subscriber, 'subscriber') };
-  return toSubscription(await callPush(client, 'putSubscriber', request));
+  return toSubscription(await client.service.call('putSubscriber', request));
 }
 
 /** @internal */
 export async function unsubscribe(client: Caller, topic: string, name: string): Promise<boolean> {
   const request = { queue: toText(topic, 'topic'), name: toText(name, 'name') };
-  return (await callPush(client, 'deleteSubscriber', request)).deleted ?? false;
+  return (await client.service.call('deleteSubscriber', request)).deleted ?? false;
 }
 
 /** @internal */
@@ -238,7 +204,7 @@ export async function getPush(
 ): Promise<PushInfo | undefined> {
   const set = GET_OPTIONS.read(options);
   const showSecrets = optional(toFlag, set.showSecrets, 'showSecrets');
-  const answer = await callPush(client, 'getPush', {
+  const answer = await client.service.call('getPush', {
     queue: toText(queue, 'queue'),
     showSecrets,
     showActivity: optional(toFlag, set.showActivity, 'showActivity'),
@@ -248,7 +214,7 @@ export async function getPush(
 
 /** @internal */
 export async function deletePush(client: Caller, queue: string): Promise<void> {
-  await callPush(client, 'deletePush', { queue: toText(queue, 'queue') });
+  await client.service.call('deletePush', { queue: toText(queue, 'queue') });
 }
 
 /** @internal */
@@ -258,7 +224,7 @@ export async function rotatePushSecret(
   options?: RotatePushSecretOptions,
 ): Promise<string> {
   const request = toRotation(queue, ROTATE_OPTIONS.read(options));
-  const { secrets } = await callPush(client, 'rotatePushSecret', request);
+  const { secrets } = await client.service.call('rotatePushSecret', request);
   return secrets?.[0]?.secret ?? request.secret;
 }
 
@@ -273,7 +239,7 @@ export async function rotateSubscriberSecret(
     ...toRotation(queue, ROTATE_SUBSCRIBER_OPTIONS.read(options)),
     subscriber: toText(subscriber, 'subscriber'),
   };
-  const { secrets } = await callPush(client, 'rotateSubscriberSecret', request);
+  const { secrets } = await client.service.call('rotateSubscriberSecret', request);
   return secrets?.[0]?.secret ?? request.secret;
 }
 
@@ -281,7 +247,7 @@ export async function rotateSubscriberSecret(
 export async function getPushStatus(client: Caller, id: number): Promise<PushStatus[]> {
   const jobId = BigInt(wholeNumber(id, 'id', 1, Number.MAX_SAFE_INTEGER));
   try {
-    return ((await callPush(client, 'getPushStatus', { jobId })).statuses ?? []).map(toStatus);
+    return ((await client.service.call('getPushStatus', { jobId })).statuses ?? []).map(toStatus);
   } catch (error) {
     throw withHistoryHint(error);
   }
@@ -289,7 +255,7 @@ export async function getPushStatus(client: Caller, id: number): Promise<PushSta
 
 /** @internal */
 export async function ackPush(client: Caller, ack: string, subscriber?: string): Promise<void> {
-  await callPush(client, 'ackPush', {
+  await client.service.call('ackPush', {
     ack: toText(ack, 'ack'),
     subscriber: optional(toText, subscriber, 'subscriber'),
   });

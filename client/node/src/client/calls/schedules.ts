@@ -14,7 +14,6 @@ import {
   toTimeMs,
   toTimestamp,
 } from '../../model/duration';
-import { tooOld } from '../../model/errors';
 import { JOB_HINTS, TIMING_HINTS } from '../../model/foreign_options';
 import { JOB_OPTION_NAMES } from '../../model/job_fields';
 import { type EnqueueOptions, toJobSpec } from '../../model/job_spec';
@@ -129,9 +128,6 @@ export async function putSchedule(
     missed: optional(oneOf<MissedTicks>, set.missed, 'missed', MISSED),
     noOverlap: optional(toFlag, set.noOverlap, 'noOverlap'),
   });
-  if (set.start && toTimeMs(set.start, 'start') > 0 && !schedule?.timing?.startTime) {
-    throw tooOld("a schedule's start", 'it has saved the schedule without one');
-  }
   return toInfo(schedule);
 }
 

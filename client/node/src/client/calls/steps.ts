@@ -8,7 +8,7 @@ import { noteSend } from '../../job/handler_start';
 import { toStepName } from '../../job/workflow/step_names';
 import type { Codec } from '../../model/codec';
 import { fromDuration, fromTimestamp } from '../../model/duration';
-import { type HoldfastError, tooOld } from '../../model/errors';
+import type { HoldfastError } from '../../model/errors';
 import { type ChildKey, type JobKey, asKey } from '../../model/job_key';
 import { encodeItem } from '../../model/item';
 import { OptionNames } from '../../model/options';
@@ -114,10 +114,6 @@ function toStepInfo(row: Step, codec: Codec): StepInfo {
   };
 }
 
-function explain(error: unknown): never {
-  throw (error as HoldfastError).code === 'UNIMPLEMENTED' ? tooOld('workflows') : error;
-}
-
 /**
  * Reads all pages from `offset` on. `logMicros` is the time of the last read.
  * @internal
@@ -144,7 +140,7 @@ async function* workflowsOf(
   let pageToken = '';
   do {
     const request = { queue, state, pageToken };
-    const page = await client.service.call('listWorkflows', request).catch(explain);
+    const page = await client.service.call('listWorkflows', request);
     for (const job of page.jobs ?? []) yield toJobInfo(job, client.codec);
     pageToken = page.nextPageToken ?? '';
   } while (pageToken !== '');
@@ -162,7 +158,7 @@ export async function* listWorkflows(
   if (only) return yield* workflowsOf(client, only, state);
   // All queues share one page, so those that did not fit are read by name.
   const request = { state, pageSize: 1_000 };
-  const page = await client.service.call('listWorkflows', request).catch(explain);
+  const page = await client.service.call('listWorkflows', request);
   const rest = new Set(page.incompleteQueues);
   if (page.omitsQueues) for await (const { name } of listQueues(client, '')) rest.add(name);
   for (const job of page.jobs ?? []) {
@@ -179,7 +175,7 @@ export async function* listWorkflows(
 
 /** @internal */
 export async function listSteps(client: Caller, id: number): Promise<StepInfo[]> {
-  const { rows } = await readSteps(client.service, toUint64(id, 'id')).catch(explain);
+  const { rows } = await readSteps(client.service, toUint64(id, 'id'));
   return rows.map((row) => toStepInfo(row, client.codec));
 }
 
@@ -221,5 +217,5 @@ export async function finishJob(
   if (result.format === ResultFormat.LOST) throw new TypeError(String(result.value));
   const key = asKey(id);
   const request = { ...(key ? { key } : { jobId: toUint64(id, 'id') }), result };
-  return Number((await client.service.call('finishJob', request).catch(explain)).jobId);
+  return Number((await client.service.call('finishJob', request)).jobId);
 }

@@ -35,7 +35,7 @@ function toItem(
     return { step, stored, child: undefined, isSent: true, digest };
   }
   const spec = toChildSpec(job, data, setup);
-  if (run.allowsWaits) passPath(job, history.restarts, name, spec);
+  passPath(job, history.restarts, name, spec);
   const digest = isChecked ? digestOf(spec.body) : '';
   const [queue, resend] = [call?.queue ?? setup.queue, call !== undefined];
   const child = { step, queue, job: spec, digest, resend, waitOnFailure: setup.waitOnFailure };
@@ -109,7 +109,7 @@ function checkNamedMap(run: Run, name: string, items: ReturnType<typeof toItem>[
   const hasShifted =
     length !== items.length ||
     items.some((item) => gone.has(item.digest) && item.digest !== hashIn(item.stored?.call));
-  if (!hasShifted || !run.allowsWaits) {
+  if (!hasShifted) {
     run.job.logWarning('map_data_changed', `The map '${name}' of job ${run.job.id} has changed.`);
     return;
   }

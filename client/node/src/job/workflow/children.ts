@@ -79,8 +79,7 @@ export class Children {
   }
 
   private sendable(): CallItem[] {
-    const { allowsWaits, history } = this.run;
-    const room = CHILDREN_MAX - (allowsWaits ? history.openChildren : 0);
+    const room = CHILDREN_MAX - this.run.history.openChildren;
     const items: CallItem[] = [];
     for (const call of this.unfinished) {
       const count = Math.min(room - items.length, call.shape.concurrency - call.open().length);

@@ -57,7 +57,6 @@ export class Durable {
     if (!control.begin(isMap ? 'job.map' : 'job.call')) return never();
     const setup = toCallSetup(how, queue, options);
     const { concurrency } = setup;
-    if (concurrency < Infinity) run.requireWaits('the concurrency of a map');
     const name = run.claim(setup.name ?? setup.defaultName, setup.name !== undefined);
     const items = isMap
       ? itemsOfMap(run, name, toItems(data), setup)
@@ -76,7 +75,6 @@ export class Durable {
     if (!control.begin('job.step')) return never();
     toFunction(work, 'the second argument of step');
     const attempts = wholeNumber(STEP_OPTIONS.read(options).attempts ?? 1, 'attempts', 1, 1_000);
-    if (attempts > 1) run.requireWaits('a step with attempts');
     const step = new LocalStep(run.claim(toStepName(name, 'name'), true), run);
     const isNew = step.position() === undefined;
     if (isNew && run.job.cancellation.reason !== undefined) throw run.job.cancellation.reason;
@@ -91,7 +89,6 @@ export class Durable {
     options?: { name?: string },
   ): CancellableHandle<void> {
     if (!this.control.begin(`job.${how}`)) return never();
-    if (how === 'timer') this.run.requireWaits('job.timer');
     const deadline =
       how === 'timer' && types.isDate(when)
         ? { dueTime: toTimestamp(toTimeMs(when, 'time')) }
@@ -103,7 +100,7 @@ export class Durable {
   }
 
   receive<R>(given: string, options?: { timeout?: Span }): CancellableHandle<R> {
-    if (!this.beginNew('job.receive')) return never();
+    if (!this.control.begin('job.receive')) return never();
     const { inbox, timers } = this.control.outgoing;
     const message = toStepName(given, 'name');
     const timeoutMs = optional(toRemainingMs, RECEIVE_OPTIONS.read(options).timeout, 'timeout');
@@ -113,7 +110,7 @@ export class Durable {
   }
 
   first<R>(given: unknown, options?: { name?: string }): Promise<R> {
-    if (!this.beginNew('job.first')) return never();
+    if (!this.control.begin('job.first')) return never();
     if (!Array.isArray(given) || given.length === 0) {
       throw new TypeError('job.first needs an array with at least one handle');
     }
@@ -129,7 +126,7 @@ export class Durable {
 
   patched(given: string): boolean {
     const { run } = this;
-    const isRunning = this.beginNew('job.patched');
+    const isRunning = this.control.begin('job.patched');
     const name = rules.PATCH_PREFIX + toStepName(given, 'name');
     let isPatched = this.patches.get(name);
     if (isPatched !== undefined) return isPatched;
@@ -142,7 +139,7 @@ export class Durable {
   }
 
   onAbort(queue: string, data: unknown, options?: FollowUpOptions): void {
-    if (!this.beginNew('job.onAbort')) return;
+    if (!this.control.begin('job.onAbort')) return;
     const { job, history } = this.run;
     const onAbort = encodeFollowUp(queue, data, options, job.encoder);
     const { job: spec = {} } = onAbort;
@@ -159,7 +156,7 @@ export class Durable {
   }
 
   restart(data: unknown): Promise<never> {
-    if (!this.beginNew('job.restart')) return never();
+    if (!this.control.begin('job.restart')) return never();
     const { job, history } = this.run;
     const { codec } = job.encoder;
     if (job.followUps.length > 0) {
@@ -176,24 +173,16 @@ export class Durable {
     const isJson = kindOf(codec) === 'typed' || (kindOf(codec) === 'plain' && !isBytes(data));
     const result = { format: isJson ? ResultFormat.JSON : ResultFormat.BYTES, value };
     this.control.restart = () => {
-      const { messages, receivedIds } = this.control.outgoing.inbox.carry();
+      const receivedIds = this.control.outgoing.inbox.receivedIds();
       const restarts = history.restarts + 1;
       const carried = this.lastOnAbort ? [{ ...this.lastOnAbort, name: rules.CARRIED_ABORT }] : [];
       return [
         { kind: StepKind.RESTART, name: 'restart', result, restarts, receivedIds },
-        ...messages,
         ...carried,
       ];
     };
     job.unwind?.(undefined);
     return never();
-  }
-
-  /** As `RunControl.begin`, for a method that needs feature level 8. */
-  private beginNew(method: string): boolean {
-    if (!this.control.begin(method)) return false;
-    this.run.requireWaits(method);
-    return true;
   }
 
   private claim(given: string | undefined, otherwise: string): string {

@@ -64,7 +64,7 @@ export function judgeFailure(run: Run, reactions: Reactions, thrown: unknown): F
   const [members, causes] = [singleErrors(error), withCauses(error)];
   const isFromChildren = members.every((one) => one instanceof ChildFailed);
   const isOwn = !failed.some((work) => members.includes(work.failure()?.error));
-  const isRetry = (kind === 'fail' || kind === 'return') && isOwn && run.allowsWaits;
+  const isRetry = (kind === 'fail' || kind === 'return') && isOwn;
   const blamed = failed.filter(
     (work) =>
       causes.has(work.failure()?.error) && (work instanceof LocalStep || isFromChildren || isRetry),
@@ -72,10 +72,7 @@ export function judgeFailure(run: Run, reactions: Reactions, thrown: unknown): F
   const undone = blamed.find(
     (work) => reactions.wasActedOn(work) && reactions.followsSuccess(work),
   );
-  if (undone !== undefined && !isRetry) {
-    if (run.allowsWaits) return { error: afterUndo(run, undone, error), repeated: [] };
-    run.job.logWarning('workflow_needs_upgrade', `'${undone.name}' may run again after an undo.`);
-  }
+  if (undone && !isRetry) return { error: afterUndo(run, undone, error), repeated: [] };
   const steps = failed.filter((work) => work instanceof LocalStep);
   // A replay that has failed early cannot tell whether an earlier run acted on a stored error.
   const isBehind = run.isBehind();

@@ -152,10 +152,9 @@ export class Inbox {
 
   /** For a restart or a finish. Undefined: the server need not look for messages. */
   report(): Unread | undefined {
-    const { allowsUnreadRows, hasKey } = this.run.history.state;
-    const unreadMessages = this.unreadCount ?? (allowsUnreadRows && hasKey ? 0 : undefined);
-    if (unreadMessages === undefined) return undefined;
-    return { unreadMessages, ...(allowsUnreadRows && { unreadRows: this.unread() }) };
+    if (this.unreadCount === undefined && !this.run.history.state.hasKey) return undefined;
+    const unreadRows = this.unread();
+    return { unreadMessages: unreadRows.length, unreadRows };
   }
 
   lineOf(name: string): Line {
@@ -167,16 +166,11 @@ export class Inbox {
     return this.run.history.state.rows[index] as Step;
   }
 
-  /** What a restart keeps, except the messages that the server carries over. */
-  carry(): { messages: Step[]; receivedIds: string[] } {
-    const messages = this.unread().map((index) => {
-      const { kind, name, result, messageId } = this.rowAt(index);
-      return { kind, name, result, messageId };
-    });
+  /** The ids that a restart remembers. The server carries the unread messages over. */
+  receivedIds(): string[] {
     const received = new Set(this.knownIds);
-    for (const { messageId = '' } of messages) received.delete(messageId);
-    const receivedIds = [...received].slice(-rules.RECEIVED_IDS_MAX);
-    return { messages: this.run.history.state.allowsUnreadRows ? [] : messages, receivedIds };
+    for (const index of this.unread()) received.delete(this.rowAt(index).messageId ?? '');
+    return [...received].slice(-rules.RECEIVED_IDS_MAX);
   }
 
   private get knownIds(): Set<string> {

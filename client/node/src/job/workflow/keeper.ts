@@ -13,11 +13,7 @@ export interface StepState {
   nowMicros: bigint;
   /** The log time of the latest read. A row that is not committed yet may be older. */
   clockMicros: bigint;
-  /** The cluster has feature level 8. */
-  readonly allowsWaits: boolean;
-  /** The server carries over the unread messages that a restart or a finish names. */
-  readonly allowsUnreadRows: boolean;
-  /** Then a message with `orEnqueue` may come, although the handler has asked for none. */
+  /** The job has a dedup key, so a message with `orEnqueue` may come at any time. */
   readonly hasKey: boolean;
   /** The next suspension must list the open children again. */
   readonly resendsChildren: boolean;

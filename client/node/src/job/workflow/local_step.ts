@@ -52,9 +52,7 @@ export class LocalStep extends Work {
 
   /** False: the step runs again in each replay until it succeeds. */
   get keepsError(): boolean {
-    return (
-      this.run.allowsWaits && this.run.history.fold.notes.get(this.name) !== rules.UNSTORED_NOTE
-    );
+    return this.run.history.fold.notes.get(this.name) !== rules.UNSTORED_NOTE;
   }
 
   /** For a replay that its rebuilt error does not serve. */

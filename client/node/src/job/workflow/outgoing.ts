@@ -31,7 +31,7 @@ export class Outgoing {
 
   /** Whether the server has a child or a timer to start, or a child to cancel. */
   get hasWork(): boolean {
-    return this.run.allowsWaits && (this.children.hasNews || this.timers.hasUnstored);
+    return this.children.hasNews || this.timers.hasUnstored;
   }
 
   get hasNews(): boolean {
@@ -41,9 +41,7 @@ export class Outgoing {
   /** Whether a new row, or the passing of time, would let the run do something. */
   get expectsRows(): boolean {
     const waits = this.awaited().some((wait) => !(wait instanceof LocalStep));
-    return (
-      this.run.allowsWaits && (waits || this.children.hasWindow || this.msUntilWake < Infinity)
-    );
+    return waits || this.children.hasWindow || this.msUntilWake < Infinity;
   }
 
   get msUntilWake(): number {
@@ -81,20 +79,12 @@ export class Outgoing {
 
   /** `strays`: the open children that this run has not called. Throws as `Children.take` does. */
   suspension(strays: 'keep' | 'cancel'): Suspension {
-    const { history, job, allowsWaits } = this.run;
+    const { history } = this.run;
     const awaited = this.awaited();
     if (awaited.length === 1 && awaited[0] instanceof Call && this.timers.open.size === 0)
       this.children.postponeAfter(awaited[0]);
     const sleep = awaited.find((wait) => wait instanceof Timer);
-    const hasCalls = this.children.unfinished.length > 0;
-    const isAlone = !hasCalls && this.timers.open.size === 1;
-    if (!allowsWaits) {
-      if (sleep && !isAlone) {
-        job.logWarning('workflow_needs_upgrade', `The sleep '${sleep.name}' is not the only wait.`);
-      }
-      if (sleep && !hasCalls) return this.loneSleep(sleep);
-      return { kind: 'suspend', children: this.children.take({ resends: true }).children };
-    }
+    const isAlone = this.children.unfinished.length === 0 && this.timers.open.size === 1;
     if (sleep?.isSleep && isAlone && this.timers.hasUnstored && !this.inbox.hasReceives) {
       // If a message has arrived meanwhile, the server would drop any other row with the SLEEP.
       const others = history.openChildren + history.pending.length + this.errors.size;
@@ -117,7 +107,7 @@ export class Outgoing {
     return hasRace ? waits.flatMap((wait) => First.leavesOf(wait)) : waits;
   }
 
-  /** Older libraries understand this form, so the job can still run there. */
+  /** A sleep with nothing beside it takes one row, where a timer takes two. */
   private loneSleep({ name, deadline: { delay } }: Timer): Suspension {
     return { kind: 'suspend', delay, steps: [{ kind: StepKind.SLEEP, name, delay }] };
   }

@@ -71,10 +71,7 @@ export class Reactions {
       if (!branch.has(this.current) && isOtherBranch && !failed.isCaught) continue;
       this.unanswered.delete(failed);
       this.answers.set(failed, wait);
-      if (!(failed instanceof LocalStep)) continue;
-      failed.next ||= wait.name;
-      if (run.allowsWaits) continue;
-      run.job.logWarning('workflow_needs_upgrade', `The step '${failed.name}' has failed.`);
+      if (failed instanceof LocalStep) failed.next ||= wait.name;
     }
     const isNewWork = !isOtherBranch && wait instanceof Work && !run.history.steps.has(wait.name);
     for (const step of this.unconfirmed) {

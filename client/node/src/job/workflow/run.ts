@@ -2,7 +2,6 @@
 
 import * as rules from '../../model/rules';
 import type { Step } from '../../generated/holdfast/v1/job';
-import { HoldfastError } from '../../model/errors';
 import { Unfinished } from '../../model/verdicts';
 import type { Job } from '../job';
 import { History } from './history';
@@ -14,7 +13,6 @@ import type { Turns } from './turns';
 export class Run {
   readonly history: History;
   readonly names = new StepNames();
-  readonly allowsWaits: boolean;
   /** The number of rows when the run began. */
   readonly storedRows: number;
   /** The handler can start nothing more. Steps that are running still finish. */
@@ -28,7 +26,6 @@ export class Run {
     readonly turns: Turns,
   ) {
     this.history = new History(keeper.state());
-    this.allowsWaits = this.history.state.allowsWaits;
     this.storedRows = this.history.state.rows.length;
     if (this.storedRows === 1 && this.history.fold.notes.has(rules.STARTS_OVER_NOTE)) {
       job.logWarning('child_starts_over', `The new child is job ${job.id}.`);
@@ -61,15 +58,6 @@ export class Run {
   isBehind(): boolean {
     for (const name of this.history.steps.keys()) if (!this.names.has(name)) return true;
     return false;
-  }
-
-  /** The error is fatal, because a handler could mistake it for a timeout or a failed step. */
-  requireWaits(feature: string): void {
-    if (this.allowsWaits) return;
-    const message = `${feature} needs feature level 8; upgrade all nodes, and run \`holdfast cluster upgrade\``;
-    throw this.fail(
-      new HoldfastError(message, { reason: 'SERVER_TOO_OLD', code: 'UNIMPLEMENTED' }),
-    );
   }
 
   resultOf(row: Step): unknown {

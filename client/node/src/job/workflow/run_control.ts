@@ -113,7 +113,6 @@ export class RunControl implements HandleOwner {
   cancel(wait: Wait): void {
     if (!this.mayUseHandle('handle.cancel')) return;
     this.races.acted();
-    this.run.requireWaits('handle.cancel');
     wait.cancel();
     this.run.turns.changed();
   }
@@ -145,9 +144,6 @@ export class RunControl implements HandleOwner {
     warnIfLeftPath(run, { hasEnded: true });
     if (this.restart !== undefined) {
       this.suspend({ kind: 'suspend', steps: this.restart(), ...unread });
-    } else if (unread?.unreadMessages && unread.unreadRows === undefined) {
-      const detail = `Job ${run.job.id} has left ${unread.unreadMessages} messages unread.`;
-      run.job.logWarning('messages_unread', detail);
     }
     return result;
   }
@@ -255,7 +251,7 @@ export class RunControl implements HandleOwner {
   /** Stores what the next attempt must know. The `repeated` ones will run again. */
   private async save(repeated: Work[]): Promise<void> {
     const { outgoing, run } = this;
-    if (!run.allowsWaits || this.steps.isBusy || run.job.cancellation.by === 'lease') return;
+    if (this.steps.isBusy || run.job.cancellation.by === 'lease') return;
     for (const work of repeated) if (work instanceof LocalStep) outgoing.errors.delete(work);
     const resets = repeated.flatMap((work) => work.resets());
     const steps = outgoing
@@ -341,8 +337,8 @@ export class RunControl implements HandleOwner {
   }
 
   private suspend(suspension: Suspension): void {
-    const { job, keeper, allowsWaits } = this.run;
-    if (allowsWaits) suspension.progress = job.notes?.progress;
+    const { job, keeper } = this.run;
+    suspension.progress = job.notes?.progress;
     suspension.unreadMessages = this.outgoing.inbox.unreadCount;
     job.suspension = suspension;
     if (job.enqueuedTo !== undefined && this.restart === undefined) {

@@ -7,7 +7,6 @@ import { isPlainObject, show } from '../../model/values';
 import {
   Bury,
   Retry,
-  Return,
   Skip,
   Snooze,
   type Verdict,
@@ -60,7 +59,7 @@ const { DOMException } = globalThis as unknown as { DOMException: ErrorConstruct
 for (const { name, prototype } of [
   ...[Object, Error, TypeError, RangeError, SyntaxError, ReferenceError, URIError, DOMException],
   ...[HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable],
-  ...[Bury, Retry, Return, Skip, Snooze],
+  ...[Bury, Retry, Skip, Snooze],
 ]) {
   registered.set(name, prototype);
 }

@@ -9,7 +9,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ResultFormat, type Step, StepKind } from '../../generated/holdfast/v1/job';
 import { encodeResult } from '../../model/results';
-import { Bury, verdictIn } from '../../model/verdicts';
+import { Bury, orPostponed, verdictIn } from '../../model/verdicts';
 import { toReport } from '../failures';
 import { type Change, isEmpty } from './keeper';
 import type { LocalStep } from './local_step';
@@ -79,7 +79,7 @@ export class StepRunner {
     run.turns.schedule();
     try {
       // Another branch may still reach a patch, so a doubtful step waits until all are blocked.
-      if (run.allowsWaits && (this.isExchanging || this.outgoing.hasNews || this.patches.isOpen)) {
+      if (this.isExchanging || this.outgoing.hasNews || this.patches.isOpen) {
         await new Promise<void>((resume) => this.starting.push({ step, resume }));
       }
       const obstacle = run.fatal ?? run.job.cancellation.reason;
@@ -90,7 +90,10 @@ export class StepRunner {
         throw run.fail(new Bury(why));
       }
       this.ended.push({ step, row: { kind: StepKind.VALUE, name: step.name, result } });
-    } catch (error) {
+    } catch (thrown) {
+      const error = orPostponed(thrown);
+      // The handler must not undo anything because of it.
+      if (!Object.is(error, thrown)) run.fail(error as Error);
       await this.failed(step, error, attempts);
     }
     this.running -= 1;

@@ -53,9 +53,8 @@ export class Timers {
 
   constructor(readonly run: Run) {}
 
-  /** Below feature level 8, a sleep can only start with a suspension. */
   get hasUnstored(): boolean {
-    return this.run.allowsWaits && this.unstored.size > 0;
+    return this.unstored.size > 0;
   }
 
   add(name: string, deadline: Deadline): Timer {
@@ -68,7 +67,6 @@ export class Timers {
 
   timeoutOf(name: string, ms: number | undefined): Timer | undefined {
     if (ms === undefined) return undefined;
-    this.run.requireWaits('a timeout');
     return this.add(this.run.claim(name + rules.TIMEOUT_SUFFIX, true), { delay: toDuration(ms) });
   }
 

@@ -16,6 +16,7 @@ import {
   type Verdict,
   asBurial,
   leavesWork,
+  postponed,
   verdictIn,
 } from '../../model/verdicts';
 import type { Warn } from '../../model/warning_log';
@@ -37,6 +38,7 @@ export interface PackedError {
         holdMs?: number;
         groupHoldMs?: number;
         resets?: string[] | undefined;
+        postponedBy?: string;
       }
     | undefined;
 }
@@ -123,7 +125,8 @@ function emptyError({ fields, unfinished, verdict }: PackedError): Error {
     holdGroup: verdict?.groupHoldMs,
   };
   if (verdict?.kind === 'fail') return new Retry(options);
-  if (verdict?.kind === 'return') return new Snooze(options);
+  if (verdict?.kind === 'return')
+    return verdict.postponedBy === undefined ? new Snooze(options) : postponed(verdict.postponedBy);
   if (verdict?.kind === 'bury') return asBurial(new Bury(''), verdict.resets);
   if (verdict?.kind === 'done') return new Skip();
   if (unfinished) return new Unfinished();
