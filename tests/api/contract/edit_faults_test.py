@@ -1,4 +1,4 @@
-"""Edits and logs through lost leaders, stops, a full disk and an old level.
+"""Edits and logs through lost leaders, stops and a full disk.
 
     edit_faults_test.py HOLDFAST
 """

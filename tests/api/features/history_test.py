@@ -1,4 +1,4 @@
-"""Records over JSON and beanstalkd, in bulk tasks, and across restarts, levels and a full disk."""
+"""Records over JSON and beanstalkd, in bulk tasks, and across restarts and a full disk."""
 
 import json
 import unittest
