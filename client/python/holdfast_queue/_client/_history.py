@@ -171,7 +171,7 @@ def list_workflows(client: Caller, queue: str, state: str | None) -> Iterator[Jo
 
 
 def _workflows_of(client: Caller, queue: str, state: int) -> Iterator[JobInfo]:
-    fields = {"queue": queue, "state": state, "page_token": ""}
+    fields: dict[str, Any] = {"queue": queue, "state": state, "page_token": ""}
     while True:
         page = client.call("ListWorkflows", **fields)
         yield from (to_info(job, client.codec) for job in page.jobs)

@@ -374,8 +374,8 @@ def subscribe(
     if isinstance(queue, str) and "://" in queue:
         raise ValueError("queue is a URL; pass it as url=")
     given = Subscriber(url or "", queue or "", name or "", headers or {}, match=match or {})
-    fields = {"queue": text(topic, "topic"), "subscriber": _subscriber(given, "subscriber")}
-    answer = client.call("PutSubscriber", **fields)
+    topic = text(topic, "topic")
+    answer = client.call("PutSubscriber", queue=topic, subscriber=_subscriber(given, "subscriber"))
     now = answer.subscriber
     return Subscription(now.name, answer.created, answer.version, _to_secrets(now.secrets))
 

@@ -79,7 +79,7 @@ def summary_of(error: BaseException, *, keeps_original: bool) -> BaseException:
     """A small error with the same verdict and record. The original may hold a whole upload."""
     if isinstance(error, Suspended):
         return error
-    kind = next((one for one in _KINDS if isinstance(error, one)), Exception)
+    kind: type[BaseException] = next((one for one in _KINDS if isinstance(error, one)), Exception)
     if issubclass(kind, Snooze):  # It leaves no record.
         summary: BaseException = kind(message=message_of(error))
     else:

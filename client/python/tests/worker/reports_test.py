@@ -31,11 +31,12 @@ class ReportsTest(NodeTest):
         self.errors: list[HoldfastError] = []  # for the next reports, in place of their responses
         attempt = Calls.attempt
 
-        def record(calls: Calls, node: Any, method: Any, request: Any, limit: float) -> Any:
-            self.reports.append(request)
-            if self.errors:
-                return self.errors.pop()
-            return attempt(calls, node, method, request, limit)
+        def record(calls: Calls, node: Any, method: Any, request: Any, *rest: Any) -> Any:
+            if method.name == "ReportLeases":
+                self.reports.append(request)
+                if self.errors:
+                    return self.errors.pop()
+            return attempt(calls, node, method, request, *rest)
 
         self.stack.enter_context(mock.patch.object(Calls, "attempt", record))
 

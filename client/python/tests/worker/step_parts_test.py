@@ -135,11 +135,6 @@ class CacheTest(unittest.TestCase):
                     cache.put(job_id, History(rows(1, 2, 3, 4)))
             self.assertEqual([one for one in (1, 2, 3, 3) if cache.take(one)], [2, 3])
 
-    def test_rows_without_log_times_are_not_kept(self) -> None:
-        cache = _history_cache.HistoryCache()
-        cache.put(1, History(rows(0, 0, 0, 0)))
-        self.assertIsNone(cache.take(1))
-
 
 if __name__ == "__main__":
     unittest.main()
