@@ -189,8 +189,9 @@ export class Node {
           resolve(response);
         },
         failed: (error) => {
-          if (open) reject(count(error));
+          if (!open) return;
           end();
+          reject(count(error));
         },
       });
       signal?.addEventListener('abort', abort);

@@ -1,7 +1,7 @@
 // A handler for child processes. The name of a job's group is the length of its hold.
 
-import { Return } from '../../dist/index.mjs';
+import { Snooze } from '../../dist/index.mjs';
 
 export default function hold(job) {
-  throw new Return({ holdGroup: job.group });
+  throw new Snooze({ holdGroup: job.group });
 }

@@ -90,6 +90,7 @@ test('a stream keeps the process alive exactly while an answer is due', LIMIT, a
   const { server, endpoint } = await listen(t);
   server.on('stream', (stream) => stream.on('data', () => stream.write(ANSWER)));
   const source = `const node = new Client(endpoints).service.current;
+    node.level.known = 9;
     node.demand.opens = () => true;
     node.hints.isDue = () => false;
     node.enqueued();

@@ -50,6 +50,15 @@ test('a copy overtakes a silent enqueue, which is cancelled', LIMIT, async (t) =
   await until(() => silent.isCancelled);
 });
 
+test('a call that has followed the check of its node is cancelled too', LIMIT, async (t) => {
+  const silent = silence();
+  const hf = await withFaults(t, 'Enqueue', [silent]);
+  // The end of the check once removed the next attempt's listener from their common signal.
+  hf.service.current.level.known = 0;
+  await hf.enqueue('checked');
+  await until(() => silent.isCancelled);
+});
+
 test('a large enqueue gets no copy', LIMIT, async (t) => {
   const reject = rejection(7, 'NOT_PERMITTED');
   const late = (stream) => setTimeout(() => reject(stream.resume()), 1500);
