@@ -94,7 +94,7 @@ class Wakes(child_promises.ChildContract):
             self.assertEqual((len(old.parts("jobs")), job.steps[0].failure.type), (1, "Declined"))
 
     @promise("Job.steps_offset", "The number of rows before `steps`.")
-    @promise("Job.allows_waits", "True: the cluster has feature level 8")
+    @promise("Job.allows_waits", "Always set in Reserve and Work with knows_waits")
     def test_a_long_workflow_comes_with_its_last_rows(self) -> None:
         self.suspend(self.running(), steps=[value(str(n)) for n in range(500)])
         self.enqueue(b"plain")
