@@ -9,6 +9,7 @@ RULES = [
     "destructive",
     "exempt",
     "format",
+    "history",
     "includes",
     "layout",
     "letter_case",

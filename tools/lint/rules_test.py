@@ -9,6 +9,7 @@ from tools.lint import cpp
 from tools.lint import destructive
 from tools.lint import exempt
 from tools.lint import format as formatting
+from tools.lint import history
 from tools.lint import includes
 from tools.lint import macros
 from tools.lint import mentions
@@ -438,6 +439,26 @@ class ProbesTest(unittest.TestCase):
         unlisted, stale = probes.check(trees.Tree(files), {"client/go/b.go": "why"})
         self.assertIn("a.go: runtime.Stack( inspects", unlisted)
         self.assertIn("b.go has no probe any more", stale)
+
+
+class HistoryTest(RuleTest):
+    LEVELS = {history.LEVELS_HOME: "inline constexpr FeatureLevel kOldestServedLevel(9);\n"}
+
+    def test_old_versions_and_levels_are_caught_across_lines(self):
+        self.assert_caught(history, self.LEVELS | {
+            "client/go/README.md": "Since version 0.3, or 0.1.0.\n",
+            "docs/push.md": "Pushes.\nWorkers of 0.4.0 need feature level\n9.\n",
+            "proto/job.proto": "// Requires feature level\n  // 6.\n",
+        }, "README.md:1: 'version 0.3'", "README.md:1: '0.1.0'", "push.md:2: '0.4.0'",
+            "push.md:2: 'level 9'", "job.proto:1: 'level 6'")
+
+    def test_current_versions_and_other_numbers_pass(self):
+        self.assert_clean(history, self.LEVELS | {
+            "docs/push.md": "0.5.0, level 10, 10.0.0.1, 0.0.0.0, tasks==0.4.0 and 0.4 s\n"})
+
+    def test_history_has_its_own_places(self):
+        places = ("CHANGELOG.md", "docs/upgrades.md", "docs/adr/0001-a.md", "storage/FORMAT.md")
+        self.assert_clean(history, self.LEVELS | dict.fromkeys(places, "0.4.0 has level 8\n"))
 
 
 if __name__ == "__main__":
