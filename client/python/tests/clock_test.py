@@ -263,12 +263,6 @@ class GuardTest(unittest.TestCase):
         self.assertRaisesRegex(RuntimeError, "has stopped", node.advance, 1)
         self.expect_no_start("was used with --test-clock", TemporaryNode(flags=flags))
 
-    def test_an_older_server_is_named(self) -> None:
-        old = self.folder / "old"
-        old.write_text("#!/bin/sh\necho The following argument was not expected: --test-clock >&2")
-        old.chmod(0o700)
-        self.expect_no_start("too old for a test clock", TemporaryNode(old, test_clock=True))
-
 
 if __name__ == "__main__":
     main()

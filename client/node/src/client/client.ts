@@ -398,8 +398,8 @@ export class Client {
    * change.
    *
    * The job must be buried, be a dead letter or wait for a retry, and be no part of a workflow.
-   * Otherwise the call rejects with `JOB_NOT_KICKABLE`. It needs the
-   * permissions `manage`, `inspect` and `enqueue`.
+   * Otherwise the call rejects with `JOB_NOT_KICKABLE`. It needs the permissions `manage`,
+   * `inspect` and `enqueue`.
    */
   editJob(queue: string, id: number, options: EditJobOptions): Promise<number> {
     return historyCalls.editJob(this, queue, id, options);

@@ -155,9 +155,6 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
     if (waitedMs > timeoutMs) problem ??= `it did not listen within ${describe(timeoutMs)}`;
     if (problem !== undefined) {
       const output = readFileSync(log, 'utf8').slice(-LOG_CHARS_MAX);
-      if (output.includes('not expected: --test-clock')) {
-        problem = 'it is too old for a test clock: upgrade it';
-      }
       const error = new Error(`could not start ${binary}: ${problem}\n${output}`.trim());
       await stop();
       throw error;

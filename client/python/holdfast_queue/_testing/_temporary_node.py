@@ -220,8 +220,6 @@ class TemporaryNode:
         while not (found := _ADDRESS.search(log.read_text(errors="replace"))):
             if process.poll() is not None or time.monotonic() > deadline:
                 said = log.read_text(errors="replace")[-2000:]
-                if "not expected: --test-clock" in said:
-                    raise RuntimeError(f"{self._binary} is too old for a test clock: upgrade it")
                 raise RuntimeError(f"the temporary node did not start; it printed:\n{said}")
             time.sleep(_CHECK_S)
         self.endpoint = found[1]
