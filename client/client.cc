@@ -78,6 +78,11 @@ bool IsFaultOfNode(const absl::Status& status) {
          absl::IsInternal(status);
 }
 
+// It needs no token, unlike the check of a node's version, and is the same in every version.
+bool IsHealthCheck(const grpc::protobuf::MessageLite* request) {
+  return request != nullptr && request->GetTypeName() == "grpc.health.v1.HealthCheckRequest";
+}
+
 // Whether an earlier attempt's error explains a failed call better than a later one's.
 bool ExplainsMore(const absl::Status& earlier, const absl::Status& later) {
   // A damaged node stops, and the errors that follow do not say why.
@@ -183,7 +188,9 @@ absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat
     }
   }
   *reached = Reached::kCheck;
-  if (absl::Status status = CheckNode(node, deadline, routing.level); !status.ok()) return status;
+  if (!node.check()->HasPassed(routing.level) && !IsHealthCheck(routing.request)) {
+    if (absl::Status status = CheckNode(node, deadline, routing.level); !status.ok()) return status;
+  }
   *reached = Reached::kCall;
   return SendOnce(node, deadline, attempt, routing);
 }
