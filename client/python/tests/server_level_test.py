@@ -132,6 +132,13 @@ def too_old(*_: object) -> None:
     raise HoldfastError("upgrade me", reason="SERVER_TOO_OLD", outcome_known=True)
 
 
+def wraps_too_old(_: object) -> None:
+    try:
+        too_old()
+    except HoldfastError as error:
+        raise RuntimeError("please upgrade me") from error
+
+
 def saga(job: Job) -> None:
     job.on_abort("cleanup", 0)
     job.step("book", int)
@@ -162,6 +169,7 @@ class WorkerTest(NodeTest):
 
     def test_a_handler_that_needs_an_upgrade_keeps_its_job(self) -> None:
         self.expect_kept(too_old)
+        self.expect_kept(wraps_too_old)
         self.expect_kept(too_old, processes=True)
 
     def test_a_step_that_needs_an_upgrade_is_not_undone_and_uses_no_attempt(self) -> None:

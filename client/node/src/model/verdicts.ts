@@ -205,6 +205,16 @@ export function postponed(why: string): Error {
   return withVerdict(snooze, postponement(why));
 }
 
+/** A verdict counts as it is, whatever its cause. */
+function isCausedByOldServer(error: unknown): boolean {
+  const chain = new Set([error]);
+  for (const one of chain) {
+    if (needsUpgrade(one)) return true;
+    if (isError(one) && !(VERDICT in one) && chain.size < ERRORS_MAX) chain.add(one.cause);
+  }
+  return false;
+}
+
 /**
  * Returns the error itself, unless all its members only ask for an upgrade.
  * @internal
@@ -213,7 +223,7 @@ export function orPostponed(error: unknown): unknown {
   try {
     const members = singleErrors(error);
     const [first] = members;
-    return isError(first) && members.every(needsUpgrade) ? postponed(first.message) : error;
+    return isError(first) && members.every(isCausedByOldServer) ? postponed(first.message) : error;
   } catch {
     return error; // A proxy has thrown.
   }

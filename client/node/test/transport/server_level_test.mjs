@@ -144,6 +144,13 @@ async function expectKept(t, hf, handler, data = 0) {
 test('a handler that needs an upgrade keeps its job, and its step is not undone', async (t) => {
   const { hf } = await connect(t, () => false);
   await expectKept(t, hf, tooOld);
+  await expectKept(t, hf, () => {
+    try {
+      tooOld();
+    } catch (cause) {
+      throw new Error('please upgrade me', { cause });
+    }
+  });
   for (const handler of [saga, new URL('../support/upgrade_handler.mjs', import.meta.url)]) {
     for (const attempts of [1, 3])
       assert.deepEqual(await expectKept(t, hf, handler, attempts), ['on_abort', 'book']);

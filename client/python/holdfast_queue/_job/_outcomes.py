@@ -187,10 +187,21 @@ def leaves(error: BaseException) -> list[BaseException]:
     return [one for one in tree(error) if not _is_group(one)]
 
 
+def _is_caused_by_old_server(error: BaseException | None) -> bool:
+    """A verdict counts as it is, whatever its cause."""
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen and not isinstance(error, Outcome):
+        if needs_upgrade(error):
+            return True
+        seen.add(id(error))
+        error = error.__cause__
+    return False
+
+
 def or_postponed(error: BaseException) -> BaseException:
     """Returns the error itself, unless all its parts only ask for an upgrade."""
     parts = leaves(error)
-    if not parts or not all(map(needs_upgrade, parts)):
+    if not parts or not all(map(_is_caused_by_old_server, parts)):
         return error
     why = f"it waits for an upgrade of the servers, and runs again in {describe(_POSTPONED_S)}"
     return Postponed(_POSTPONED_S, message=f"{why}: {parts[0]}")
