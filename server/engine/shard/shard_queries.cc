@@ -123,6 +123,7 @@ void ShardQueries::AskUnlessVacant(Query query, QueryDone done) {
 
 void ShardQueries::AskProspect(ProspectQuery query, ProspectDone done) {
   CHECK(parts_.executor->IsCurrent());
+  if (!parts_.leadership->serves()) return std::move(done)(parts_.leadership->CheckServes());
   // Shards compare their jobs by age, so a job at the back would keep the other shards waiting.
   const auto wants_turns = [this](const std::string& name) {
     const QueueRecord* const queue = machine_->FindQueue(name);
