@@ -18,7 +18,9 @@ namespace {
 constexpr auto kByHand = ScriptedLog::Commits::kByHand;
 using Results = std::vector<Answer<ExecuteResult>>;
 
-std::string Large() { return std::string(1 << 20, 'x'); }
+// Bulk work that is too small to be split into parts. Each such job fills one entry.
+constexpr size_t kLargeBytes = 200 << 10;
+std::string Large() { return std::string(kLargeBytes, 'x'); }
 
 void CommitAll(TestNode* node) {
   for (int round = 0; round < 20; ++round) {
@@ -56,7 +58,9 @@ ReserveRequest Waits(std::vector<std::string> queues, const Holder& holder = {})
 // --- Bulk work.
 
 TEST(BulkWork, SmallCommandsPassLargeOnesOfOtherQueuesOnly) {
-  TestNode node({.overlay_bytes_max = 1 << 30, .commits = kByHand});
+  TestNode node({.proposer = {.entry_bytes_max = kLargeBytes},
+                 .overlay_bytes_max = 1 << 30,
+                 .commits = kByHand});
   node.Start();
   const LogIndex before = node.log().last();
   const Results own = {node.Enqueue("video", "x"), node.Enqueue("video", Large()),
@@ -64,7 +68,7 @@ TEST(BulkWork, SmallCommandsPassLargeOnesOfOtherQueuesOnly) {
   const auto purge = node.Execute(PurgeQueueCommand{.queue = "video"});
   const auto other = node.Enqueue("mail", "x");
   node.events().RunUntilIdle();
-  EXPECT_EQ(CommandsAfter(&node, before), 3u) << "two small ones, and one large entry in flight";
+  EXPECT_EQ(CommandsAfter(&node, before), 4u) << "a mark, two small ones, and one large one";
   node.Commit(1);
   EXPECT_TRUE(other.has_value());
   EXPECT_EQ(Answered(own), 1);
@@ -75,7 +79,9 @@ TEST(BulkWork, SmallCommandsPassLargeOnesOfOtherQueuesOnly) {
 }
 
 TEST(BulkWork, KeepsItsOrderWhenLeadershipReturns) {
-  TestNode node({.overlay_bytes_max = 1 << 30, .commits = kByHand});
+  TestNode node({.proposer = {.entry_bytes_max = kLargeBytes},
+                 .overlay_bytes_max = 1 << 30,
+                 .commits = kByHand});
   node.Start();
   Results own;
   for (int i = 0; i < 6; ++i) own.push_back(node.Enqueue("video", i % 2 == 0 ? Large() : "x"));
@@ -92,8 +98,9 @@ TEST(BulkWork, KeepsItsOrderWhenLeadershipReturns) {
 }
 
 TEST(BulkWork, QueuesTakeTurnsAndAreNotStarvedBySmallCommands) {
-  TestNode node(
-      {.proposer = {.entries_in_flight_max = 1}, .overlay_bytes_max = 1 << 30, .commits = kByHand});
+  TestNode node({.proposer = {.entry_bytes_max = kLargeBytes, .entries_in_flight_max = 1},
+                 .overlay_bytes_max = 1 << 30,
+                 .commits = kByHand});
   node.Start();
   for (int i = 0; i < 5; ++i) node.Enqueue("video", Large());
   const auto other = node.Enqueue("scans", Large());
@@ -114,9 +121,10 @@ TEST(BulkWork, WaitsForTheFlushWhileSmallCommandsGoOn) {
   for (int i = 0; i < 1500; ++i) node.Enqueue("later", "x", delayed);
   node.events().RunUntilIdle();
   node.Flush();
-  node.Enqueued(node.Enqueue("video", Large()));
+  const std::string video(1 << 20, 'x');
+  node.Enqueued(node.Enqueue("video", video));
   const Results bulk = {node.Execute(KickCommand{.queue = "dead", .bound = kKickMax}),
-                        node.Enqueue("video", Large())};
+                        node.Enqueue("video", video)};
   node.events().RunFor(2'000'000);
   node.Enqueued(node.Enqueue("mail", "x"));
   EXPECT_EQ(Answered(bulk), 0);

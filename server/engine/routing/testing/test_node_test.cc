@@ -25,7 +25,7 @@ TEST(Node, EntriesCommittedByHandAreAnsweredOneByOne) {
   const Answer<ExecuteResult> second = node.Enqueue("mail", "2");
   node.events().RunUntilIdle();
   EXPECT_FALSE(first.has_value());
-  node.Commit(1);
+  node.Commit(2);  // a mark precedes the first command
   EXPECT_TRUE(first.has_value());
   EXPECT_FALSE(second.has_value());
   node.Commit();

@@ -14,6 +14,7 @@
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "queue/model/caps.h"
 #include "queue/model/workflow.h"
 #include "server/auth/caller.h"
 #include "server/engine/testing/fake_engine.h"
@@ -184,7 +185,9 @@ TEST(ProblemFinderTest, StuckOutboxNamesTheSizeOfAJobThatCanNeverFit) {
                          .waited = LogDuration::Seconds(61)}};
       } else if (const auto* const target = std::get_if<QueueQuery>(&query)) {
         EXPECT_EQ(target->queue, "b");
-        result.queues.emplace_back().options.max_bytes = 1000;
+        QueueRecord& queue = result.queues.emplace_back();
+        queue.options.max_bytes = 1000;
+        queue.bytes = queue.flow.Mutable().oversized_bytes = kOversizedBytesMax;
       } else if (std::holds_alternative<JobListQuery>(query)) {
         result.jobs.emplace_back().job.payload_size_bytes = size;
       }

@@ -113,7 +113,7 @@ class Leases(SettingsCase):
                 self.assertEqual(self.both(url), both)
 
     def test_queues_that_version_0_2_stored_keep_their_timeouts(self) -> None:
-        stored = {"ttl": f"{4 * DAY_S}s", "on_expiry": "EXPIRY_ACTION_DELETE",
+        stored = {"ttl": f"{4 * DAY_S}s", "expiry_action": "EXPIRY_ACTION_DELETE",
                   "retry_policy": self.options(self.create())["retry_policy"]}
         self.native("UpdateQueue", queue={"name": "old-plain", **stored})
         self.native("UpdateQueue", queue={"name": "old-slow", "labels": {LABEL: "600"}, **stored})
