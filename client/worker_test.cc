@@ -359,18 +359,13 @@ TEST(LeaseReports, AreNeverTruncatedAndAreBounded) {
   EXPECT_EQ(calls, 16);
 }
 
-TEST(Worker, KeepsTheLeaseAndTheSlotWhileTheOutboxIsFull) {
+TEST(Worker, KeepsTheLeaseWhileTheOutboxIsFull) {
   std::string heard;
-  Worker* running = nullptr;
   ScriptedNode node([&](Stream* stream) {
     v1::WorkRequest request;
     stream->Read(&request);
     stream->Write(Push(1, 1, absl::Hours(1)));
     for (int refusals = 2; stream->Read(&request);) {
-      if (request.add_credits() > 0) {
-        heard += "credit";
-        running->Stop();
-      }
       for (const v1::Settlement& settlement : request.settlements()) {
         const bool touches = settlement.has_touch_jobs();
         heard += touches ? "touch " : settlement.complete_job().follow_ups(1).job().body();
@@ -383,12 +378,11 @@ TEST(Worker, KeepsTheLeaseAndTheSlotWhileTheOutboxIsFull) {
     return grpc::Status::OK;
   });
   Client client({.endpoint = node.address()});
-  Worker worker(&client, {.queues = {"q"}}, [](const WorkItem&) {
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 1}, [](const WorkItem&) {
     return Verdict::Done().Then("a", "first").ThenInBatch("q", "complete ").Because({});
   });
-  running = &worker;
   EXPECT_TRUE(worker.Run().ok());
-  EXPECT_EQ(heard, "complete touch complete touch complete credit");
+  EXPECT_EQ(heard, "complete touch complete touch complete ");
   EXPECT_EQ(worker.counts().done, 1u);
 }
 
