@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 
 from tests.clients.workflows import lives
-from tests.clients.workflows.generator import Dialect, Words, Workflow, generate, with_replays
+from tests.clients.workflows.generator import Dialect, Workflow, generate, with_replays
 from tests.clients.workflows.trial import Command, TimedTrial, Trial
 
 SEEDS_IN_CI = 40
@@ -46,8 +46,7 @@ def check(holdfast: str, command: Command, dialect: Dialect,
     effects = sum(len(one.expected.effects) for one in workflows)
     print(f"{len(seeds)} seeds agree with the model: {len(workflows)} workflows, {effects} effects",
           flush=True)
-    if dialect.root == Words.ALL:
-        lives.check(holdfast, command, seeds)
+    lives.check(holdfast, [command], seeds)
 
 
 def main() -> None:
@@ -56,17 +55,17 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, help=f"default: {SEEDS_IN_CI}, or 1 with --seed")
     parser.add_argument("--threads", action="store_true", help="leave out the native races")
     parser.add_argument("--lives", action="store_true", help="run only the lives")
-    parser.add_argument("--words", choices=[one.name.lower() for one in Words], default="all")
     parser.add_argument("holdfast", help="the server's program")
     parser.add_argument("program", nargs=argparse.REMAINDER, help="the interpreter")
     options = parser.parse_args()
-    first, words = options.seed or 0, Words[options.words.upper()]
+    first = options.seed or 0
     count = options.seeds or (SEEDS_IN_CI if options.seed is None else 1)
     seeds = range(first, first + count)
     if options.lives:
-        lives.check(options.holdfast, options.program, seeds)
+        lives.check(options.holdfast, [options.program], seeds)
     else:
-        check(options.holdfast, options.program, Dialect(words, words, not options.threads), seeds)
+        check(options.holdfast, options.program, Dialect(has_native_races=not options.threads),
+              seeds)
 
 
 if __name__ == "__main__":

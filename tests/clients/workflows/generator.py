@@ -16,16 +16,14 @@ _DRAFTS_MAX = 1000
 _NESTED_SHAPES_MAX = 5
 
 
-class Words(enum.IntEnum):
-    STRAIGHT = 0  # code that 0.3.0 runs correctly
-    RELEASED = 1  # all that the API of 0.3.0 can express
-    ALL = 2
+class Words(enum.Enum):
+    STRAIGHT = 0  # no races or caught errors: code that 0.3.0 runs correctly
+    ALL = 1
 
 
 @dataclasses.dataclass(frozen=True)
 class Dialect:
-    root: Words = Words.ALL
-    children: Words = Words.ALL
+    words: Words = Words.ALL
     has_native_races: bool = True  # false for goroutines and threads
 
 
@@ -55,10 +53,9 @@ class _Draft:
         self._receives: list[str] = []
 
     def root(self) -> tuple[list[Op], list[Message]]:
-        scope = _Scope(self._dialect.root, mail="mail")
+        scope = _Scope(self._dialect.words, mail="mail")
         first, second = self._shape(scope), self._shape(scope)
-        # After a restart, the job has no rows, so it may reach the children's workers.
-        if self._dialect.children == Words.ALL and self._chance(0.1):
+        if scope.words == Words.ALL and self._chance(0.1):
             second = [{"op": "restart", "body": second}]
         hours = sorted(self._rng.randrange(12) for _ in self._receives)
         messages = [Message(hour, name, self._name("m"))
@@ -87,13 +84,12 @@ class _Draft:
                 return self._nap(scope) if self._chance(0.7) else [self._step()]
             self._shapes_left -= 1
         shapes: list[Callable[[_Scope], list[Op]]] = [self._nap, self._wait, self._diamond]
-        if scope.words >= Words.RELEASED:
+        if scope.words == Words.ALL:
             shapes += [self._fallback, self._fallback, self._branches, self._background]
             if not scope.is_concurrent:
                 shapes += [self._retried_step]
             if self._dialect.has_native_races:
                 shapes += [self._any, self._race, self._duel]
-        if scope.words == Words.ALL:
             shapes += [self._wait, self._first, self._first, self._first]
             if scope.mail:
                 shapes += [self._conversation]
@@ -113,7 +109,7 @@ class _Draft:
         return {"op": kind, "name": self._name(kind[0]), **fields}
 
     def _child(self, scope: _Scope, *, may_fail: bool) -> list[Op]:
-        inner = _Scope(self._dialect.children, "", scope.depth + 1)
+        inner = _Scope(scope.words, "", scope.depth + 1)
         body = self._shape(inner)
         if may_fail and self._chance(0.25):
             bury = {"op": "bury"}
@@ -157,7 +153,7 @@ class _Draft:
         return [*map(_start, calls), *map(_await, calls), self._step()]
 
     def _retried_step(self, scope: _Scope) -> list[Op]:
-        if scope.words == Words.ALL and self._chance(0.6):
+        if self._chance(0.6):
             return self._observed(self._step(fails=self._rng.randint(1, 3), attempts=3))
         return [self._step(fails=1)]
 
@@ -174,8 +170,7 @@ class _Draft:
         return [{"op": "all", "branches": branches}, self._step()]
 
     def _background(self, scope: _Scope) -> list[Op]:
-        is_timer = scope.words == Words.ALL and self._chance(0.3)
-        source = self._timer() if is_timer else self._work(scope)
+        source = self._timer() if self._chance(0.3) else self._work(scope)
         return [_start(source), *self._shape(self._inner(scope)), *self._observed(_await(source))]
 
     def _conversation(self, scope: _Scope) -> list[Op]:
@@ -186,8 +181,8 @@ class _Draft:
         return ops
 
     def _rivals(self, scope: _Scope, *, may_fail: bool) -> list[Op]:
-        return [self._timer() if scope.words == Words.ALL and self._chance(0.45)
-                else self._call(scope, may_fail=may_fail) for _ in self._few()]
+        return [self._timer() if self._chance(0.45) else self._call(scope, may_fail=may_fail)
+                for _ in self._few()]
 
     def _first(self, scope: _Scope) -> list[Op]:
         sources = self._rivals(scope, may_fail=True)

@@ -3,9 +3,7 @@
 More than one outcome can be correct here, so each kind of life says which effects it allows.
 """
 
-import collections
 import contextlib
-import dataclasses
 import json
 import random
 from collections.abc import Sequence
@@ -161,12 +159,6 @@ class _Inbox(_Life):
         return self._faults + ([] if is_in_order else ["its messages are repeated or out of order"])
 
 
-@dataclasses.dataclass(frozen=True)
-class Findings:
-    faults: dict[str, list[str]]  # by path
-    kinds: collections.Counter[str]  # of the lives with faults
-
-
 def _versions(seed: int, hour: int) -> str:
     """Odd waves remove the call of a finished patch. Even ones deploy it and roll it back."""
     if seed % 2:
@@ -192,11 +184,9 @@ def _play(trial: TimedTrial, wave: int, lives: Sequence[_Life]) -> None:
         trial.settle()
 
 
-def find_faults(holdfast: str, commands: Sequence[Command], seeds: range,
-                kinds: Sequence[type[_Life]] = (_Patch, _Error, _Cancel, _Inbox), *,
-                keeps_messages: bool = True) -> Findings:
-    """keeps_messages: every worker passes on the messages that were sent with or_enqueue."""
+def _find_faults(holdfast: str, commands: Sequence[Command], seeds: range) -> dict[str, list[str]]:
     faults: dict[str, list[str]] = {}
+    kinds = (_Patch, _Error, _Cancel, _Inbox)
     lives = [kinds[seed % len(kinds)](seed) for seed in seeds]
     size = min(_AT_ONCE, max(len(lives) // 2, 1))
     with contextlib.ExitStack() as stack:
@@ -208,7 +198,7 @@ def find_faults(holdfast: str, commands: Sequence[Command], seeds: range,
             _play(trial, wave, lives[begin:begin + size])
             for life in lives[begin:begin + size]:
                 found = life.faults(trial)
-                if isinstance(life, _Inbox) and keeps_messages:
+                if isinstance(life, _Inbox):
                     found += [f"{one} is lost" for one in life.unread(trial) if life.accepted[one]]
                 if found:
                     faults[life.path] = [*found, json.dumps(life.body), *trial.lines(life.path)]
@@ -216,30 +206,13 @@ def find_faults(holdfast: str, commands: Sequence[Command], seeds: range,
         unread = sum(len(life.unread(trial)) for life in lives if isinstance(life, _Inbox))
         if (reported := trial.counts()["total_unread_messages"]) != unread:
             faults["Inbox"] = [f"{unread} messages are unread, but {reported} are reported"]
-    return Findings(faults, collections.Counter(path.rstrip("0123456789") for path in faults))
+    return faults
 
 
-def _require_none(findings: Findings, what: str) -> None:
-    for path, faults in sorted(findings.faults.items(), key=lambda one: len(str(one)))[
-            :_REPORTS_MAX]:
+def check(holdfast: str, commands: Sequence[Command], seeds: range) -> None:
+    """The workers in `commands` share one queue."""
+    found = _find_faults(holdfast, commands, seeds)
+    for path, faults in sorted(found.items(), key=lambda one: len(str(one)))[:_REPORTS_MAX]:
         print(f"--- {path}", *faults, sep="\n")
-    assert not findings.faults, f"these lives have faults: {' '.join(findings.faults)[:600]}"
-    print(f"{what} have only allowed effects", flush=True)
-
-
-def check(holdfast: str, command: Command, seeds: range) -> None:
-    _require_none(find_faults(holdfast, [command], seeds), f"{len(seeds)} lives")
-
-
-def check_old_release_fails(old_server: str, old: Command) -> None:
-    # Few patches meet a rollback at the moment that matters, so they get most of the seeds.
-    kinds = find_faults(old_server, [old], range(160), (_Patch,)).kinds
-    kinds += find_faults(old_server, [old], range(60), (_Error, _Cancel, _Inbox)).kinds
-    assert kinds.keys() >= {"Patch", "Cancel", "Inbox"}, f"0.4.0 has only these faults: {kinds}"
-    print(f"on 0.4.0, these of 220 lives have faults: {dict(kinds)}", flush=True)
-
-
-def check_with_old_worker(holdfast: str, old: Command, new: Command) -> None:
-    """A worker of 0.4.0 drops unread messages as it did, and that is reported."""
-    findings = find_faults(holdfast, [old, new], range(80), (_Cancel, _Inbox), keeps_messages=False)
-    _require_none(findings, "with an old and a new worker, 80 lives")
+    assert not found, f"these lives have faults: {' '.join(found)[:600]}"
+    print(f"{len(seeds)} lives have only allowed effects", flush=True)

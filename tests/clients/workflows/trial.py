@@ -17,7 +17,7 @@ from tests.harness.process import temporary_folder
 from tests.harness.wait import wait_until
 
 QUEUE = "flows"
-NODE_FLAGS = ("--shards=1", "--listen-http=127.0.0.1:0", "--sync=interval:1000")
+NODE_FLAGS = ("--listen-http=127.0.0.1:0", "--sync=interval:1000")
 _HOUR = datetime.timedelta(hours=1)
 Json = dict[str, Any]
 Command = Sequence[object]
@@ -155,7 +155,7 @@ class TimedTrial(Trial):
         folder = stack.enter_context(temporary_folder())
         for pipe in ("in", "out"):
             os.mkfifo(f"{folder}/{pipe}")
-        node = Node(holdfast, "--test-clock", *NODE_FLAGS, folder=folder,
+        node = Node(holdfast, "--test-clock", *NODE_FLAGS, shards=1, folder=folder,
                     prefix=("sh", "-c", 'exec "$@" <"$0/in" >"$0/out"', folder))
         stack.callback(node.close)
         self._commands = stack.enter_context((node.folder / "in").open("w"))
@@ -175,9 +175,11 @@ class TimedTrial(Trial):
 
         wait_until(is_idle, "the interpreters to run out of work")
 
-    def play(self, workflows: Sequence[Workflow]) -> None:
+    def play(self, workflows: Sequence[Workflow], begin: int = 0, end: int | None = None) -> None:
         """Moves these enqueued workflows through their hours, and some more for late effects."""
-        for hour in range(max(one.expected.hour for one in workflows) + 10):
+        if end is None:
+            end = max(one.expected.hour for one in workflows) + 10
+        for hour in range(begin, end):
             self.settle()
             for workflow in workflows:
                 self.send_messages(workflow, hour)
