@@ -1,5 +1,6 @@
 """Stands between a relay and a node, so that a test decides when each Enqueue runs and returns."""
 
+import functools
 import queue
 from concurrent.futures import Future, ThreadPoolExecutor
 
@@ -27,12 +28,14 @@ class Gate:
         self._channel = grpc.insecure_channel(target)
         self.execute = self._channel.unary_unary(ENQUEUE.path, ENQUEUE.request.SerializeToString)
         handler = grpc.unary_unary_rpc_method_handler(self._handle, ENQUEUE.request.FromString)
-        # The client library calls WaitForJob to see whether the server is new enough.
+        # Earlier relays call WaitForJob to see whether the server is new enough.
         probe = grpc.unary_unary_rpc_method_handler(lambda *_: b"")
         methods = {"Enqueue": handler, "WaitForJob": probe,
-                   "GetQueue": grpc.unary_unary_rpc_method_handler(self._get_queue)}
+                   "GetQueue": self._passing(METHODS["GetQueue"].path)}
+        admin = {"GetNodeInfo": self._passing("/holdfast.v1.Admin/GetNodeInfo")}
         self._server = grpc.server(ThreadPoolExecutor(32), [
-            grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods)])
+            grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods),
+            grpc.method_handlers_generic_handler("holdfast.v1.Admin", admin)])
         self.address = f"{ports.HOST}:{self._server.add_insecure_port(ports.ANY_PORT)}"
         self._server.start()
 
@@ -50,8 +53,9 @@ class Gate:
         self._opened.cancel()
         self._channel.close()
 
-    def _get_queue(self, request: bytes, context: grpc.ServicerContext) -> bytes:
-        return self._forward(self._channel.unary_unary(METHODS["GetQueue"].path), request, context)
+    def _passing(self, path: str) -> grpc.RpcMethodHandler:
+        return grpc.unary_unary_rpc_method_handler(
+            functools.partial(self._forward, self._channel.unary_unary(path)))
 
     def _handle(self, request, context):
         # A relay that moves to a new series begins with calls without jobs.
