@@ -1,6 +1,7 @@
-"""Runs the conformance suite on the libraries' streams and on the calls that replace them.
+"""Runs this checkout's libraries with the last release's server, and without their streams.
 
-Each run uses this checkout's library, with this server or with that of the last release.
+The run `new-level` uses a program in new_level/, which resumes the queue "q" with only_holds. It
+prints "done", or the error's reason and message. The other runs are the conformance suite.
 """
 
 import concurrent.futures
@@ -10,16 +11,22 @@ import shutil
 import tempfile
 import traceback
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from tests.clients import library
 from tests.clients.released import builds
+from tests.harness import process
+from tests.harness.node import Node
 
-RUNS = ("streams", "calls", "old-streams", "old-calls")
+RUNS = ("streams", "calls", "old-streams", "old-calls", "new-level")
 RUNS_AT_ONCE = 2  # They mostly wait.
-# The variables that choose each path. Node.js falls back only if its server is old or fails.
+NEW_LEVEL = pathlib.Path(__file__).resolve().with_name("new_level")
+# The variables that choose each path.
 PATHS = {
     "python": {"streams": ["ENQUEUE_FORM=async"], "calls": ["WITHOUT_H2=1"]},
     "node": {"streams": []},
+    "go": {"streams": []},
+    "java": {"streams": []},
     "cpp": {"streams": [], "calls": ["HOLDFAST_WARNINGS=error"]},
 }
 # These parts may provoke warnings, so a library that rejects those skips them.
@@ -28,24 +35,67 @@ WITH_WARNINGS = ("features", "abilities", "handler_endings", "endings", "warning
 WITH_NEW_LEVEL = ("warnings", "late_work")
 
 
-def build(language: str, folder: pathlib.Path) -> list[object]:
-    """Returns the command of the conformance program."""
+class Programs(NamedTuple):
+    conformance: Sequence[object]
+    new_level: Sequence[object] = ()
+
+
+def build(language: str, folder: pathlib.Path) -> Programs:
     if language == "python":
-        return [builds.python(builds.ROOT, folder), "client/python/tests/conformance.py"]
+        python = builds.python(builds.ROOT, folder)
+        return Programs([python, "client/python/tests/conformance.py"],
+                        [python, NEW_LEVEL / "resume.py"])
     if language == "node":
-        return ["node", builds.node(builds.ROOT, folder) / "test/conformance.mjs"]
+        package = builds.node(builds.ROOT, folder)
+        return Programs(["node", package / "test/conformance.mjs"],
+                        ["node", shutil.copy(NEW_LEVEL / "resume.mjs", package)])
+    if language == "go":
+        for source in "./internal/conformance", shutil.copy(NEW_LEVEL / "resume.go", folder):
+            builds.go("build", "-o", folder, source, cwd=builds.ROOT / "client/go")
+        return Programs([folder / "conformance"], [folder / "resume"])
+    if language == "java":
+        target = builds.java(builds.ROOT, folder)
+        path = f"{folder}:{target}/classes:{(target / 'classpath').read_text()}"
+        builds.run("javac", "-cp", path, "-d", folder, "-sourcepath", "client/java/src/test/java",
+                   "client/java/src/test/java/io/holdfast/Conformance.java",
+                   NEW_LEVEL / "Resume.java")
+        java = ["java", *builds.QUICK_JVM.split(), "-cp", path]
+        return Programs([*java, "io.holdfast.Conformance"], [*java, "Resume"])
     builds.run("bazel", "build", "--config=clang", "//client/examples/cpp:conformance")
     built = builds.run("bazel", "info", "--config=clang", "bazel-bin").strip()
-    return [shutil.copy(f"{built}/client/examples/cpp/conformance", folder)]
+    return Programs([shutil.copy(f"{built}/client/examples/cpp/conformance", folder)])
 
 
-def check_run(server: str, language: str, run: str, program: Sequence[object]) -> None:
+def check_new_level(old: str, holdfast: str, language: str, program: Sequence[object]) -> None:
+    """The last release's server would ignore only_holds, and end the pause."""
+    with Node(old, shards=1) as node:
+        def resume() -> str:
+            output = process.run(*program, env={"HOLDFAST_ENDPOINT": node.address}).stdout
+            assert node.ask("queue", "get", "q")["paused"], f"the pause has ended: {output}"
+            return output.strip()
+
+        node.cli("enqueue", "q", "job")
+        node.cli("pause", "q")
+        with_old_server = resume()
+        node.binary = holdfast
+        node.restart().wait_ready()
+        for refusal in with_old_server, resume():
+            assert refusal.startswith("SERVER_TOO_OLD") and "level 10" in refusal, refusal
+        node.cli("cluster", "upgrade")
+        assert (output := resume()) == "done", output
+    print(f"{language}: new-level passed: {with_old_server}", flush=True)
+
+
+def check_run(old: str, holdfast: str, language: str, run: str, programs: Programs) -> None:
+    if run == "new-level" and programs.new_level:
+        check_new_level(old, holdfast, language, programs.new_level)
     if (variables := PATHS[language].get(run.removeprefix("old-"))) is None:
         return
     left_out = set(WITH_WARNINGS if "HOLDFAST_WARNINGS=error" in variables else ())
     left_out.update(WITH_NEW_LEVEL if run.startswith("old-") else ())
     print(f"=== {language}: {run}", flush=True)
-    library.check(server, language, ["env", *variables, *map(str, program)], long=True,
+    library.check(old if run.startswith("old-") else holdfast, language,
+                  ["env", *variables, *map(str, programs.conformance)], long=True,
                   parts=[part for part in library.PARTS if part not in left_out])
 
 
@@ -53,14 +103,14 @@ def check(holdfast: str, commit: str, languages: Sequence[str], runs: Sequence[s
     """Builds the server of `commit` if it needs one, unless HOLDFAST_RELEASED names it."""
     os.chdir(builds.ROOT)
     with tempfile.TemporaryDirectory(prefix="holdfast-fallbacks-") as folder:
-        needs_old = any(run.startswith("old-") for run in runs)
+        needs_old = not set(runs) <= {"streams", "calls"}
         old = builds.server(commit, pathlib.Path(folder)) if needs_old else ""
         programs = {language: build(language, pathlib.Path(tempfile.mkdtemp(dir=folder)))
                     for language in languages}
         with concurrent.futures.ProcessPoolExecutor(RUNS_AT_ONCE) as pool:
-            results = {f"{language}: {run}": pool.submit(
-                check_run, old if run.startswith("old-") else holdfast, language, run, program)
-                for language, program in programs.items() for run in runs}
+            results = {f"{language}: {run}":
+                       pool.submit(check_run, old, holdfast, language, run, built)
+                       for language, built in programs.items() for run in runs}
     errors = {name: error for name, result in results.items() if (error := result.exception())}
     for error in errors.values():
         traceback.print_exception(error)
