@@ -17,15 +17,19 @@ constexpr int kRounds = 3;
 
 // Why some members are not ready, as `why` says of each that answered; "": all are.
 template <class Why>
-std::string NotReady(const MembersView& members, const ClusterMonitor::Reports& reports,
-                     NodeId self, const Why& why) {
+std::string NotReady(FeatureLevel level, const MembersView& members,
+                     const ClusterMonitor::Reports& reports, NodeId self, const Why& why) {
   std::vector<std::string> reasons;
   for (const auto& [node, member] : members.members) {
     // An invited node shows what it supports when it joins.
     if (node == self || member.disk == DiskId()) continue;
     const auto heard = reports.find(node);
+    const bool responds = heard != reports.end() && heard->second.status.ok();
+    // A lost member may stay until another node has room for its replicas. No job of old data would
+    // move that long. If it returns with an older version, it stops at the entry of the raise.
+    if (!responds && member.state == MemberState::kLeaving && level <= kOldestServedLevel) continue;
     std::string reason = "does not answer";
-    if (heard != reports.end() && heard->second.status.ok()) {
+    if (responds) {
       reason = why(heard->second.report);
     } else if (heard != reports.end()) {
       absl::StrAppend(&reason, " (", std::string(heard->second.status.message()), ")");
@@ -53,8 +57,8 @@ void FeatureUpgrade::Raise(FeatureLevel level, ClusterAdmin::Done done) {
   if (members->level >= level) return std::move(done)(*members);
   parts_.monitor->Ask([this, level, members,
                        done = std::move(done)](const ClusterMonitor::Reports& reports) mutable {
-    const std::string reasons =
-        NotReady(*members, reports, parts_.self, [level](const peer::v1::NodeReport& report) {
+    const std::string reasons = NotReady(
+        level, *members, reports, parts_.self, [level](const peer::v1::NodeReport& report) {
           // Builds of the first level do not tell it.
           const uint32_t supports = std::max(report.status().feature_level_max(), 1u);
           if (supports >= level.value()) return std::string();
@@ -99,7 +103,7 @@ void FeatureUpgrade::Prepare(FeatureLevel level, int rounds_left, ClusterAdmin::
   parts_.monitor->Ask([this, level, rounds_left,
                        done = std::move(done)](const ClusterMonitor::Reports& reports) mutable {
     const std::string reasons = NotReady(
-        *parts_.admin->membership().Get(), reports, parts_.self,
+        level, *parts_.admin->membership().Get(), reports, parts_.self,
         [level](const peer::v1::NodeReport& report) {
           const bool ready = report.prepared_level() >= level.value();
           return std::string(ready ? "" : "has not stored the level in its data directory yet");

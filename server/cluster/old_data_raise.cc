@@ -89,7 +89,9 @@ void OldDataRaise::Judge(const ClusterMonitor::Reports& reports) {
   }
   std::vector<uint64_t> missing;
   for (const auto& [node, heard] : reports) {
-    if (!heard.status.ok()) missing.push_back(node.value());
+    const ClusterMember* const member = members->Find(node);
+    const bool stays = member != nullptr && member->state != MemberState::kLeaving;
+    if (stays && !heard.status.ok()) missing.push_back(node.value());
   }
   if (!missing.empty()) {
     return RetryLater(absl::StrCat("That waits for node ", absl::StrJoin(missing, " and node "),
