@@ -1,53 +1,45 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-# Data directories of every released feature level (tools/record-data), opened by this build.
-holdfast_python_test(
-    name = "recorded_test",
-    size = "large",
-    srcs = [
-        "beanstalk.py",
-        "json_node.py",
-        "receiver.py",
-        "recording.py",
-        "//tests/api/contract:helpers",
-    ],
-    args = ["$(rootpath //server:holdfast)"],
-    data = ["//server:holdfast"] + glob(["level*/**"]),
-    main = "recorded_test.py",
-    # The nodes run with libfaketime.
-    tags = [
-        "no-tsan",
-        "preloads",
-    ],
-)
+# All these tests open the recordings of every released feature level (tools/record-data).
+SHARED = [
+    "beanstalk.py",
+    "json_node.py",
+    "old_data.py",
+    "receiver.py",
+    "recorded_cluster.py",
+    "recording.py",
+    "//tests/api/contract:helpers",
+]
+
+FEATURES = [
+    "placed.py",
+    "secured.py",
+    "standbys.py",
+    "//proto/holdfast/basic/v1:sources",
+] + glob(["features/*.py"])
+
+LIBFAULTS = ["//tests/support/powercut:libfaults.so"]
 
 [holdfast_python_test(
     name = name,
     size = "large",
-    srcs = [
-        "beanstalk.py",
-        "json_node.py",
-        "placed.py",
-        "receiver.py",
-        "recording.py",
-        "secured.py",
-        "standbys.py",
-        "//proto/holdfast/basic/v1:sources",
-        "//tests/api/contract:helpers",
-    ] + glob(["features/*.py"]),
-    args = ["$(rootpath //server:holdfast)"],
-    data = ["//server:holdfast"] + glob(["level*/**"]),
+    srcs = SHARED + srcs,
+    args = ["$(rootpath %s)" % program for program in ["//server:holdfast"] + libraries],
+    data = ["//server:holdfast"] + libraries + glob(["level*/**"]),
     main = name + ".py",
-    # The nodes run with libfaketime. The recordings name a subscriber at a fixed address, so two
-    # runs at once need separate networks.
+    # The nodes run with libfaketime. The recordings name their members and a subscriber at fixed
+    # addresses, so two runs at once need separate networks.
     tags = [
         "block-network",
         "no-tsan",
         "preloads",
     ],
-) for name in [
-    "features_test",
-    "waits_test",
+) for name, srcs, libraries in [
+    ("features_test", FEATURES, []),
+    ("raise_features_test", FEATURES + ["features_test.py"], LIBFAULTS),
+    ("raise_test", [], LIBFAULTS),
+    ("recorded_test", [], []),
+    ("waits_test", FEATURES, []),
 ]]
 
 exports_files(

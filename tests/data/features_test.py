@@ -16,13 +16,13 @@ import pathlib
 import re
 import sys
 import unittest
-from unittest import mock
 
 from tests.data import placed, secured, standbys
 from tests.data.features.basics import Basics
 from tests.data.features.feature import Notes
 from tests.data.features.table import BACKLOG, FEATURES
 from tests.data.json_node import JsonNode, Refused, clock_at
+from tests.data.old_data import DATA, mark_of, served_level
 from tests.data.receiver import receiving
 from tests.data.recording import unpack
 from tests.harness.node import Node
@@ -30,7 +30,6 @@ from tests.harness.process import run, temporary_folder
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve())
 RELEASED = os.environ.get("HOLDFAST_RELEASED", "")
-DATA = pathlib.Path("tests/data")
 CHECKS_AT_ONCE = 16
 # These have no jobs or options, so a node forgets them within a minute, even during a listing.
 IDLE_QUEUES = re.compile(r"\w+\.(cancels-roots|limits|parts|strict-task|turns-\d+)")
@@ -112,6 +111,7 @@ class Case(unittest.TestCase):
         levels = sorted(path.parent for path in DATA.glob(f"{pattern}/{name}.json"))
         self.assertTrue(levels)
         for level in levels:
+            self.recording = level
             with (self.subTest(level=level.name), temporary_folder() as folder,
                   receiving() as self.receiver, contextlib.ExitStack() as self.stack):
                 self.receiver.recover()
@@ -124,7 +124,13 @@ class Case(unittest.TestCase):
         (data / "clock.json").unlink(missing_ok=True)
         node = self.stack.enter_context(JsonNode(binary, data, clock_at(known["time"] + later_s)))
         node.admin_token = known["admin_token"]
+        self.assert_level(node)
         return node
+
+    def assert_level(self, node):
+        """Old data has risen by itself, but no further than it must."""
+        self.assertEqual(node.call("Cluster/GetCluster")["feature_level"],
+                         served_level(self.recording))
 
     def assert_contents(self, node, contents, restored=False):
         # A node pushes some jobs as soon as it starts, and a restored one ends the cancelled jobs.
@@ -184,7 +190,7 @@ class Backlog(Case):
             with self.subTest(copy=copy):
                 self.for_each_level("backlog", functools.partial(check, copy=copy))
 
-    def test_it_drains_at_the_recorded_level(self):
+    def test_it_drains_before_the_upgrade(self):
         self.check_each_copy(upgrade=False)
 
     def test_it_drains_after_the_upgrade(self):
@@ -194,7 +200,7 @@ class Backlog(Case):
     def test_the_release_opens_it_again_until_the_upgrade(self):
         def check(folder, known, drains, end):
             node = self.start(folder / "node", known)
-            # This build stores each feature once more, at the old level.
+            # This build stores each feature once more, at the release's level.
             known["parts"]["again"] = {"features": {
                 name: FEATURES[name](node, "again", self.receiver).fill() for name in BACKLOG}}
             if drains:
@@ -212,14 +218,9 @@ class Backlog(Case):
             self.assertNotEqual(node.restart().wait(), 0)
             self.assertIn("feature level", node.log_tail())
 
-        with temporary_folder() as empty, JsonNode(RELEASED, pathlib.Path(empty, "node")) as node:
-            level = node.call("Cluster/GetCluster")["feature_level"]
-        if not (DATA / f"level{level}/backlog.json").exists():
-            self.skipTest(f"level {level} has no recorded backlog")
         for drains, end in itertools.product((False, True), (JsonNode.kill, JsonNode.stop)):
             with self.subTest(drains=drains, end=end.__name__):
-                self.for_each_level("backlog", functools.partial(check, drains=drains, end=end),
-                                    f"level{level}")
+                self.for_each_level("backlog", functools.partial(check, drains=drains, end=end))
 
 
 class Features(Case):
@@ -240,6 +241,7 @@ class Features(Case):
             # The drained node has no data, so it forwards every call.
             node = nodes[placed.DRAINED - 1]
             node.admin_token = known["admin_token"]
+            self.assert_level(node)
             self.assertEqual(placed.settled(node), known["placement"])
             self.assert_contents(node, known["contents"])
             placed.check_a_shard_can_return(node)
@@ -272,81 +274,6 @@ class Features(Case):
         for level in FROM_LEVEL_7:
             self.for_each_level("backup", check, level)
 
-    def test_groups_need_level_6(self):
-        level = DATA / "level5"
-        known = json.loads((level / "features.json").read_text(encoding="utf-8"))
-        folder = pathlib.Path(self.enterContext(temporary_folder()))
-        unpack(level / "features.tar.xz", folder)
-        node = self.start(folder / "node", known)
-        node.call("Enqueue", queue="q", jobs=[{}])
-        lease = node.call("Reserve", queues=["q"], lease="900s")["jobs"][0]["lease"]
-        options = {"group_max_reserved": 1, "group_failure": "wait", "group_runs": True,
-                   "group_max_rate": {"jobs": 1, "period": "1s"}}
-        calls = [("Enqueue", {"queue": "q", "jobs": [{"group": "a"}]}),
-                 ("Release", {"leases": [lease], "hold_group": "1s"}),
-                 ("Schedules/PutSchedule", {"queue": "q", "name": "s", "job": {"group": "a"},
-                                            "timing": {"every": "1h"}}),
-                 *(("UpdateQueue", {"queue": {"name": "q", name: value}})
-                   for name, value in options.items())]
-        for method, request in calls:
-            with self.subTest(request), self.assertRaisesRegex(Refused, "level 6.*cluster upgrade"):
-                node.call(method, **request)
-        self.assertEqual(node.call("ListGroups", queue="q")["groups"], [])
-
-        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
-            node.cli("cluster", "upgrade")
-        for method, request in calls:
-            node.call(method, **request)
-        self.assertEqual(node.call("ListGroups", queue="q")["groups"][0]["name"], "a")
-
-    def test_overrides_need_level_7(self):
-        def check(folder, known):
-            node = self.start(folder / "node", known)
-            request = {"queue": "q", "group": "a", "overrides": {"paused": True}}
-            with self.assertRaisesRegex(Refused, "level 7.*cluster upgrade"):
-                node.call("UpdateGroup", **request)
-            with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
-                node.cli("cluster", "upgrade")
-            self.assertEqual(node.call("UpdateGroup", **request)["wait"], "GROUP_WAIT_PAUSED")
-
-        self.for_each_level("features", check, "level6")
-
-    def test_keys_name_their_jobs_from_level_8(self):
-        def check(folder, known):
-            node = self.start(folder / "node", known)
-            early, late = (FEATURES["NamingKeys"](node, name, self.receiver) for name in "ab")
-            self.assertEqual(len(set(early.fill()["jobs"])), 1)
-            with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
-                node.cli("cluster", "upgrade")
-            notes = late.fill()
-            node.restart().wait_ready()
-            late.check(notes)
-
-        self.for_each_level("features", check, "level7")
-
-    def test_extended_cron_needs_level_6_and_survives_a_restore(self):
-        level = DATA / "level5"
-        known = json.loads((level / "features.json").read_text(encoding="utf-8"))
-        folder = pathlib.Path(self.enterContext(temporary_folder()))
-        unpack(level / "features.tar.xz", folder)
-        node = self.start(folder / "node", known)
-        key, timing = {"queue": "q", "name": "last"}, {"cron": "0 9 L * *"}
-        with self.assertRaises(Refused) as refusal:
-            node.call("Schedules/PutSchedule", timing=timing, **key)
-        for part in ("has L, W, #", "level 6", "cluster upgrade", "FEATURE_LEVEL_TOO_LOW"):
-            self.assertIn(part, str(refusal.exception))
-
-        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
-            node.cli("cluster", "upgrade")
-            stored = node.call("Schedules/PutSchedule", timing=timing, **key)["schedule"]
-            node.cli("backup", "create", folder / "backup")
-        run(BINARY, "backup", "restore", folder / "backup", "--data-dir", folder / "restored",
-            env=clock_at(known["time"] + 60))
-        node = self.start(folder / "restored", known, later_s=70)
-        restored = node.call("Schedules/GetSchedule", **key)["schedule"]
-        for field in ("timing", "next_time"):
-            self.assertEqual(restored[field], stored[field])
-
     def test_deadlines_pass_and_schedules_tick_a_year_later(self):
         def check(folder, known):
             node = self.start(folder / "node", known, later_s=366 * 86400)
@@ -362,6 +289,7 @@ class Standbys(Case):
 
     def check_takes_over(self, folder, known, data):
         node = self.start_member(data, standbys.STANDBY, known).wait_ready()
+        self.assert_level(node)
         end_leases(known["contents"])
         self.assert_contents(node, known["contents"], restored=True)
         self.check_features(node, known, restored=True)
@@ -374,6 +302,7 @@ class Standbys(Case):
             nodes = [self.start_member(folder / str(number), number, known)
                      for number in standbys.ADDRESSES]
             *_, standby = [node.wait_ready() for node in nodes]
+            self.assert_level(standby)
             standbys.wait_protected(standby)
             self.assert_contents(standby, known["contents"])
             self.check_features(standby, known)
@@ -417,6 +346,7 @@ class Secured(Case):
         node.client_env["HOLDFAST_TOKEN"] = known["admin_token"]
         self.assertIn(secured.BODY, node.cli("reserve", secured.QUEUE).stdout)
         node.stop()
+        self.assertEqual(mark_of(data), served_level(self.recording))
         self.assertEqual(secured.required(data), secured.SAFEGUARDS)
         self.assert_stops(Node(BINARY, data_dir=data, env=clock), "requires TLS")
 

@@ -13,33 +13,18 @@ import tempfile
 import unittest
 from typing import Any
 
+import grpc
+
 from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
-from tests.data.json_node import clock_at
-from tests.data.recording import (
-    CALL_S,
-    Node,
-    RecordedJob,
-    jobs_of,
-    options_of,
-    replicas_are_equal,
-    unpack,
-)
+from tests.data.old_data import DATA, old_recordings, served_level, wait_until_it_misses
+from tests.data.recorded_cluster import RecordedCluster, clock_a_year_after
+from tests.data.recording import CALL_S, Node, jobs_of, unpack
 from tests.harness.ports import ANY_PORT
 from tests.harness.process import run
-from tests.harness.wait import wait_until
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve()) if len(sys.argv) > 1 else ""
-LEVELS = sorted(pathlib.Path("tests/data").glob("level*"))
-YEAR_S = 366 * 86400
-
-# What a job may have become while its directory lay around: leases and short delays end.
-LATER = {
-    "READY": {"READY"},
-    "DELAYED": {"DELAYED", "READY"},
-    "RESERVED": {"RESERVED", "DELAYED", "READY"},
-    "BURIED": {"BURIED"},
-}
+LEVELS = sorted(DATA.glob("level*"))
 
 
 def feature_levels(node: Node) -> tuple[int, ...]:
@@ -61,82 +46,50 @@ class Recorded(unittest.TestCase):
             with self.subTest(level=level.name):
                 data = self.data / level.name
                 unpack(level / f"{name}.tar.xz", data)
-                recorded = next(data.glob("**/identity.json")).stat().st_mtime
-                self.clock = clock_at(recorded + YEAR_S)
+                self.clock = clock_a_year_after(data)
                 yield data, json.loads((level / f"{name}.json").read_text(encoding="utf-8"))
 
-    def start(self, data: pathlib.Path, numbers: tuple[int, ...]) -> list[Node]:
-        nodes = [Node(BINARY, data, number, env=self.clock) for number in numbers]
-        for node in nodes:
-            self.addCleanup(node.close)
-        for node in nodes:
-            node.wait_ready()
-        return nodes
-
-    def assert_still(self, was: RecordedJob, now: RecordedJob) -> None:
-        self.assertIn(now.state, {"DELAYED"} if was.body == "later" else LATER[was.state], was)
-        for field in ("queue", "body", "priority", "attributes"):
-            self.assertEqual(getattr(was, field), getattr(now, field), was)
-
-    def delete_ready(self, node: Node, queue: str) -> int:
-        """Does the work: the jobs are not only there, they can be processed."""
-        done = 0
-        for _ in range(100):
-            jobs = node.jobs.Reserve(
-                v1.ReserveRequest(queues=[queue], max_jobs=100), timeout=CALL_S
-            ).jobs
-            if not jobs:
-                return done
-            leases = [v1.Lease(job_id=job.id, token=job.lease.token) for job in jobs]
-            results = node.jobs.Delete(v1.DeleteRequest(leases=leases), timeout=CALL_S).results
-            self.assertEqual([r.error.code for r in results], [0] * len(jobs))
-            done += len(jobs)
-        self.fail(f"{queue} never gets empty")
-
     def test_a_cluster_has_all_its_jobs_and_equal_replicas(self) -> None:
-        for data, known in self.each_level("cluster"):
-            nodes = self.start(data, (1, 2, 4))
-            was = [RecordedJob(**job) for job in known["jobs"]]
-            now = {job.job_id: job for job in jobs_of(nodes[1])}
-            self.assertEqual({job.job_id for job in was}, set(now))
-            for job in was:
-                self.assert_still(job, now[job.job_id])
-            options = options_of(nodes[2])
-            self.assertIn("orders", options)
-            # Empty queues without options have gone away meanwhile.
-            self.assertEqual(options, {name: known["options"].get(name) for name in options})
-            self.assertGreater(self.delete_ready(nodes[0], "orders"), 20)
-            wait_until(lambda: replicas_are_equal(nodes), "equal replicas")  # noqa: B023
-            for node in nodes:
-                node.close()
+        for level in LEVELS:
+            with self.subTest(level=level.name), RecordedCluster(BINARY, level) as cluster:
+                cluster.check_serves(cluster.start_all())
 
-    def test_one_node_of_a_cluster_recovers_at_the_recorded_level(self) -> None:
-        for data, known in self.each_level("cluster"):
-            run(BINARY, "cluster", "recover", "--unsafe", "--data-dir", data / "2", env=self.clock)
-            with Node(BINARY, data, 2, "--listen-http", ANY_PORT, env=self.clock) as node:
-                self.assertEqual(f"level{feature_levels(node)[0]}", data.name)
-                now = {job.job_id: job for job in jobs_of(node)}
-                self.assertEqual({job["job_id"] for job in known["jobs"]}, set(now))
-                for job in known["jobs"]:
-                    self.assert_still(RecordedJob(**job), now[job["job_id"]])
+    def test_an_old_cluster_serves_only_once_its_last_member_is_there(self) -> None:
+        with RecordedCluster(BINARY, old_recordings("cluster")[-1]) as cluster:
+            nodes = [cluster.start(1), cluster.start(2)]
+            wait_until_it_misses(nodes[0], 4)
+            with self.assertRaises(grpc.RpcError) as rejection:
+                nodes[0].jobs.Reserve(v1.ReserveRequest(queues=["orders"]), timeout=CALL_S)
+            self.assertEqual(rejection.exception.code(), grpc.StatusCode.UNAVAILABLE)
+            self.assertIn("feature level", rejection.exception.details())
+            self.assertEqual(cluster.marks(), [cluster.level] * 3)
+            cluster.check_serves([*nodes, cluster.start(4)])
+
+    def test_one_node_of_a_cluster_can_be_recovered(self) -> None:
+        for level in LEVELS:
+            with self.subTest(level=level.name), RecordedCluster(BINARY, level) as cluster:
+                run(BINARY, "cluster", "recover", "--unsafe", "--data-dir", cluster.data(2),
+                    env=cluster.clock)
+                node = cluster.start(2, "--listen-http", ANY_PORT).wait_ready()
+                self.assertEqual(feature_levels(node)[0], served_level(level))
+                cluster.check_jobs(node)
                 request = v1.ReserveRequest(queues=["orders"])
                 self.assertGreater(node.jobs.Reserve(request, timeout=CALL_S).jobs[0].lease.token,
                                    2**32)
 
     def test_a_node_killed_under_load_has_lost_nothing(self) -> None:
         for data, known in self.each_level("killed"):
-            [node] = self.start(data, (1,))
-            now = {str(job.job_id): job.body for job in jobs_of(node)}
+            with Node(BINARY, data, 1, env=self.clock) as node:
+                now = {str(job.job_id): job.body for job in jobs_of(node)}
             self.assertGreater(len(known["jobs"]), 100)
             self.assertLessEqual(known["jobs"].items(), now.items())
             self.assertFalse(now.keys() & {str(job) for job in known["deleted"]})
-            node.close()
 
-    def test_metrics_show_the_recorded_level_until_an_upgrade(self) -> None:
+    def test_only_an_upgrade_goes_beyond_the_oldest_served_level(self) -> None:
         for data, _ in self.each_level("killed"):
             with Node(BINARY, data, 1, "--listen-http", ANY_PORT, env=self.clock) as node:
                 level, newest = feature_levels(node)
-                self.assertEqual(f"level{level}", data.name)
+                self.assertEqual(level, served_level(data))
                 self.assertEqual(newest, node.ask("cluster", "status")["members"][0]["status"][
                     "feature_level_max"])
                 node.cli("cluster", "upgrade")

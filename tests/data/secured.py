@@ -22,7 +22,8 @@ def start(stack: contextlib.ExitStack, binary: str, data: pathlib.Path, env: dic
     """Starts a node with TLS. Its client has a certificate, but no token."""
     certs = data.with_name("certs")
     if not certs.exists():
-        run(binary, "cert", "create", "--dir", certs, "--node", 1, "--client", "app", env=env)
+        run(binary, "cert", "create", "--dir", certs, "--node", "1,2,3", "--client", "app",
+            env=env)
     node = Node(binary, data_dir=data, tls_dir=certs, env=env, **settings)
     stack.callback(node.close)
     node.client_env |= env | {"HOLDFAST_CERT": str(certs / "client-app.pem"),

@@ -12,7 +12,6 @@ from tests.data.features.feature import bodies
 from tests.data.features.pending import Pending
 from tests.data.features.waits import Cleanups, Waits
 from tests.data.json_node import JsonNode, Refused, clock_at
-from tests.data.recording import unpack
 from tests.data.standbys import STANDBY, recover, wait_protected
 from tests.harness.cluster import member_settings
 from tests.harness.process import ProcessFailed, run, temporary_folder
@@ -105,18 +104,6 @@ class WaitsTest(unittest.TestCase):
         standby.stop()
         recover(BINARY, self.folder / "standby")
         self.check(self.start("standby", node_id=STANDBY, listen=other), restored=True)
-
-    def test_level_7_names_the_upgrade(self) -> None:
-        unpack(pathlib.Path("tests/data/level7/killed.tar.xz"), self.folder)
-        node = self.start("1").wait_ready()
-        job = node.call("Enqueue", queue="new", jobs=[{}])["results"][0]["job_id"]
-        self.assertIn("cluster upgrade",
-                      node.cli("jobs", "send", job, "--name", "paid", codes=[1]).stderr)
-        for kind in KINDS:
-            with self.assertRaisesRegex(Refused, "level 8.*cluster upgrade"):
-                kind(node, "early", NO_RECEIVER).fill()
-        node.cli("cluster", "upgrade")
-        self.check(self.fill(node))
 
 
 if __name__ == "__main__":

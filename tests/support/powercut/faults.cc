@@ -4,6 +4,7 @@
 //   hang-loop   no sync of a thread named loop/N returns. Such a sync creates the file `held`
 //   crawl       each sync takes 1.5 s longer
 //   fail        each sync fails with EIO
+//   kill-N      the process gets SIGKILL at its Nth sync
 //   full        the disk seems to have only 30 MiB free
 //   full-loop   a write of a thread named loop/N creates `held`. Then all fail with ENOSPC
 //   bad-INODE   reads of that file fail with EIO
@@ -22,7 +23,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -61,6 +64,8 @@ bool NoteIfOnLoop() {
 }
 
 int SyncWithFaults(long call, int fd) {
+  static std::atomic<unsigned long long> syncs;
+  if (HasFault("kill-", ++syncs)) kill(getpid(), SIGKILL);
   if (HasFault("hang-loop") && NoteIfOnLoop()) {
     while (HasFault("hang-loop")) TakeTime(50);
   }
