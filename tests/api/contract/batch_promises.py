@@ -163,7 +163,7 @@ class Batches(BatchContract):
         self.assertTrue(self.assert_end(b"end", cancelled=3).cancel_requested)
         self.take([other])
 
-    @promise("Job.batch", "a buried or kicked job names it for as long as the batch can be read")
+    @promise("Job.batch", "A buried or kicked job names it for as long as the batch can be read")
     def test_a_buried_job_names_its_batch_until_that_goes(self) -> None:
         (job_id,) = self.fill({}, close=True, state=CLOSED, keep=span(1))
         (kept,) = self.fill({"buried": True}, name="kept", close=True, state=ENDED)

@@ -56,7 +56,7 @@ class Turns(GroupContract):
         self.assertEqual((sorted(names[:3]), names[3:6]), (["", "a", "b"], names[:3]))
         self.assertEqual([job.id for job in sorted(jobs, key=lambda job: job.group)], ids)
 
-    @promise("Reserve", "the queues then take turns too")
+    @promise("Reserve", "The queues then take turns too")
     def test_queues_take_turns_if_one_of_them_has_groups(self) -> None:
         # One queue shares the shard of the groups, and three have a shard each. Within a shard
         # that sees no groups, the oldest job would come first.

@@ -267,7 +267,7 @@ class Reruns(HistoryContract):
         self.assertEqual(self.listed(v1.JOB_STATE_READY), [first.job_id, *more])
         self.assertEqual(self.record(done), record)
 
-    @promise("RerunJobResponse.job_id", "it also keeps origin and ended_batch")
+    @promise("RerunJobResponse.job_id", "keep_finished, origin and ended_batch")
     def test_a_copy_keeps_its_origin_and_the_counts_of_its_batch(self) -> None:
         self.set_queue(dead_letter_queue=self.target, retry_policy={"max_attempts": 1})
         self.set_target(keep_finished=KEEP)

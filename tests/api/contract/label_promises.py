@@ -65,7 +65,7 @@ class Revisions(Contract):
             self.assert_refused(self.refusal(method, expected_revision=revision, **fields),
                                 "ABORTED", "QUEUE_CHANGED")
 
-    @promise("Queue.revision", "an earlier revision never returns")
+    @promise("Queue.revision", "An earlier revision never returns")
     @promise("Queue.update_time", "When the options last changed")
     @promise("EnqueueRequest.expected_revision", "The request_id does not remember this refusal.")
     @promise("ReserveRequest.expected_revision", "Only with one queue.")

@@ -20,7 +20,7 @@ class Skipping(Worker):
     def assert_pushed(self, stream: Stream, *bodies: bytes) -> None:
         self.assertEqual([job.body for job in stream.until_parts("jobs", len(bodies))], [*bodies])
 
-    @promise("WorkWindow.skips_queues", "True: the server supports WorkRequest.skip.")
+    @promise("WorkWindow.skips_queues", "the server supports WorkRequest.skip.")
     @promise("WorkRequest", "`skip` comes before the credits")
     @promise("WorkRequest.skip", "Replaces the earlier list.")
     @promise("WorkRequest.skip", "Unset: as before")

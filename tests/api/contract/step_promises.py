@@ -45,7 +45,7 @@ class Steps(child_promises.ChildContract):
 
     @promise("Settlement.add_steps", "stores steps, as AddSteps does.")
     @promise("SettlementResult.step_count", "as in AddStepsResponse. Otherwise 0.")
-    @promise("WorkWindow.adds_steps", "True: the server supports Settlement.add_steps.")
+    @promise("WorkWindow.adds_steps", "the server supports Settlement.add_steps.")
     def test_a_stream_adds_steps_and_still_holds_the_job(self) -> None:
         self.enqueue(b"a", b"b")
         subscribe = {"queues": [self.queue], "max_held_jobs": 1, "lease": span(LONG_S)}

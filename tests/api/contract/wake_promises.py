@@ -73,7 +73,7 @@ class Wakes(child_promises.ChildContract):
         self.assertEqual(self.call("AddSteps", **start).step_count, 1)
         self.assertEqual(self.call("AddSteps", lease=job.lease, steps=[value("b")]).step_count, 3)
 
-    @promise("Job.needs_waits", "it is handed out only to workers with knows_waits")
+    @promise("Job.needs_waits", "it is handed out only to workers that set it")
     @promise("Job.set_aside", "it is DELAYED until one with knows_waits asks")
     def test_an_older_worker_passes_a_job_with_newer_rows(self) -> None:
         job = self.running()
