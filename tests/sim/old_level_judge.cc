@@ -11,6 +11,18 @@
 #include "server/engine/codec/entry_codec.h"
 
 namespace holdfast::sim {
+namespace {
+
+// No job is leased before the raise, so a return can only be the probe of a stalled shard.
+bool IsNodesOwnCommand(const CommandBody& body) {
+  return std::holds_alternative<NodeLostCommand>(body) ||
+         std::holds_alternative<OpenSessionCommand>(body) ||
+         std::holds_alternative<CloseSessionCommand>(body) ||
+         std::holds_alternative<CloseHolderCommand>(body) ||
+         std::holds_alternative<ReturnUndeliveredCommand>(body);
+}
+
+}  // namespace
 
 bool OldLevelJudge::HasLoggedRaise() const {
   return has_seen_raise_ || host_->machine().level() >= kOldestServedLevel;
@@ -31,7 +43,7 @@ void OldLevelJudge::OnCommitted(const raft::Entry& entry) {
     CHECK(reader->Next(&next).ok());
     const CommandBody& body = next.command.body;
     has_seen_raise_ = std::holds_alternative<RaiseLevelCommand>(body);
-    if (!has_seen_raise_ && !std::holds_alternative<NodeLostCommand>(body)) {
+    if (!has_seen_raise_ && !IsNodesOwnCommand(body)) {
       return fail(absl::StrCat("a command of kind ", body.index() + 1));
     }
   }

@@ -1,6 +1,6 @@
 // Checks that a shard does no work below kOldestServedLevel, in one process of one replica.
 //
-//   - Before the raise, its log has only the leader's notes of lost nodes. The simulator has no
+//   - Before the raise, its log has only the nodes' own housekeeping. The simulator has no
 //     table of members and no catalog.
 //   - Its leader starts no LeaderWork before it knows of the raise. The judge is such a work.
 //
