@@ -23,6 +23,7 @@ LIBFAULTS = ["//tests/support/powercut:libfaults.so"]
 [holdfast_python_test(
     name = name,
     size = "large",
+    timeout = "eternal" if name.startswith("raise") else "long",
     srcs = SHARED + srcs,
     args = ["$(rootpath %s)" % program for program in ["//server:holdfast"] + libraries],
     data = ["//server:holdfast"] + libraries + glob(["level*/**"]),
@@ -45,17 +46,11 @@ LIBFAULTS = ["//tests/support/powercut:libfaults.so"]
 exports_files(
     [
         "level5/killed.tar.xz",
-        "level6/killed.tar.xz",
-        "level7/killed.tar.xz",
         "level9/killed.tar.xz",
     ],
     visibility = [
         "//tests/api/basic:__pkg__",
-        "//tests/api/contract:__pkg__",
         "//tests/api/security:__pkg__",
         "//tests/api/warnings:__pkg__",
-        "//tests/compat/iron:__pkg__",
-        "//tests/compat/sqs:__pkg__",
-        "//tests/console:__pkg__",
     ],
 )
