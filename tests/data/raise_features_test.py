@@ -200,12 +200,14 @@ class Placed(Case):
             first.wait_until(lambda: first.cli("backup", "create", folder / "early"),
                              ignore=ProcessFailed)
             self.assert_unmarked(nodes)
-            # A dead node leaves only once other nodes have taken its replicas.
-            first.cli("cluster", "drain", placed.DRAINED, "--undo")
+            # No node can take the replicas of node 2, so it stays "leaving". That once blocked the
+            # raise for good.
             for number in (1, 2):
                 remove = functools.partial(first.cli, "cluster", "remove", number, "--yes")
                 first.wait_until(remove, f"the removal of node {number}", ignore=ProcessFailed)
             self.assert_level(first.wait_ready())
+            self.assertRegex(first.cli("cluster", "status", codes=ANY_CODE).stdout,
+                             r"(?m)^2 +\S+ +leaving")
             self.assert_has_every_job(first, known)
 
         self.for_each_old_level("placed", check)
