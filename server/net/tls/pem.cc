@@ -93,9 +93,13 @@ absl::StatusOr<PemFile> PemFile::Read(const std::string& path) {
   PemFile pem{.name = file.name(), .text = ""};
   for (std::string line; pem.text.size() <= size_t{kPemFileBytesMax};) {
     const absl::StatusOr<bool> more = lines.Next(&line);
-    if (!more.ok())
+    if (!more.ok()) {
+      // The bytes of a binary file, such as DER, can look like any mistake in a text.
+      const bool is_no_text = absl::IsInvalidArgument(more.status());
       return absl::Status(more.status().code(),
-                          absl::StrCat(pem.name, ": ", more.status().message()));
+                          absl::StrCat(pem.name, is_no_text ? " is not in PEM format: " : ": ",
+                                       more.status().message()));
+    }
     if (!*more) break;
     const absl::string_view bare = absl::StripAsciiWhitespace(line);
     if (!bare.empty()) absl::StrAppend(&pem.text, bare, "\n");

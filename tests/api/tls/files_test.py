@@ -116,7 +116,7 @@ class LoadTest(InFolder):
             "--tls-dir certs --peer-tls-mode allow": "share the port",
             "--tls-cert plain.pem --tls-key weak.key": "does not belong",
             "--tls-cert plain.pem --tls-key locked.key": "passphrase",
-            "--tls-cert der.pem --tls-key plain.key": "no certificate in PEM",
+            "--tls-cert der.pem --tls-key plain.key": "der.pem.* in PEM format",
             "--tls-cert cut.pem --tls-key plain.key": "certificate 2 .* damaged",
             "--tls-cert old.pem --tls-key plain.key": "expired on",
             pair("pipe"): "not a regular file",
