@@ -19,6 +19,10 @@ from tests.harness.wait import PATIENCE_S
 DAY_S = 86_400
 
 
+def timestamp(since_1970: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(since_1970))
+
+
 class SchedulesTest(unittest.TestCase):
     def setUp(self) -> None:
         # The node must not need the machine's zone files.
@@ -44,7 +48,7 @@ class SchedulesTest(unittest.TestCase):
         self.assertEqual(node.schedules("PreviewSchedule", timing=schedule["timing"])["ticks"],
                          saved["ticks"])
         past = int(time.time()) - 15 * DAY_S
-        schedule = put(start_time={"seconds": past})["schedule"]
+        schedule = put(start_time=timestamp(past))["schedule"]
         self.assertEqual(seconds(schedule["next_time"]), past + 21 * DAY_S)
         self.assertEqual(node.take_ticks("q"), [])
         put(job={"keep_finished": "1h"}, every="1s", start_time="2020-01-01T00:00:00.25Z")
@@ -260,9 +264,9 @@ class ClockTest(unittest.TestCase):
         node = self.start_with_clock(DAY_S)
         node.restart().wait_ready()
         soon = int(time.time()) + 3600
-        timing = {"every": "7d", "start_time": {"seconds": soon}}
+        timing = {"every": "7d", "start_time": timestamp(soon)}
         saved = node.schedules("PutSchedule", queue="q", name="s", timing=timing)["schedule"]
-        (added,) = node.call("Enqueue", queue="q", jobs=[{"run_at": {"seconds": soon}}])["results"]
+        (added,) = node.call("Enqueue", queue="q", jobs=[{"run_at": timestamp(soon)}])["results"]
         for shown in (saved["next_time"],
                       node.schedules("PreviewSchedule", timing=timing)["ticks"][0]["time"],
                       node.call("Peek", job_id=added["job_id"])["job"]["ready_time"]):
