@@ -8,7 +8,7 @@ modules=$(dirname "$(realpath tests/console/package.json)")/node_modules
 if (($# > 1)); then export HOLDFAST_BIN=$PWD/$2; fi
 
 # Node would follow Bazel's links, so work on copies.
-cp -rL --parents console docs/openapi.json tests/console tests/data tests/harness/*.mjs "$TEST_TMPDIR"
+cp -rL --parents console docs/openapi.json tests/console tests/harness/*.mjs "$TEST_TMPDIR"
 cd "$TEST_TMPDIR/tests/console"
 ln -s "$modules" node_modules
 HOME=$TEST_TMPDIR exec npm run --silent --no-update-notifier "$1"

@@ -19,7 +19,7 @@ VERSION = re.findall(r'"(.+)"', (REPOSITORY / "base/version.h").read_text())[0]
 CHECKERS = """tools/releasing/machine tests/compat/static/run tests/clients/first_job
     tests/compat/package/lifecycle tools/test-arm64 tests/clients/python_versions tools/test
     tools/upgrade-test tests/outbox/run tests/clients/workflows/run
-    tests/clients/released/run""".split()
+    tests/clients/released/run tests/data/older_members""".split()
 
 # Records its call, with the contents of each file in place of its path. Then it runs ACTION if
 # the call is WHEN.
