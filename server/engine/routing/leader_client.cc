@@ -11,6 +11,7 @@
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/routing/late_grants.h"
 #include "server/engine/shard/answers.h"
+#include "server/engine/shard/shard_leadership.h"
 
 namespace holdfast {
 namespace {
@@ -71,8 +72,9 @@ void LeaderClient::Return(Submission submission) {
 
 void LeaderClient::Begin(Submission submission) {
   // The leader would reject it too. But it would be tried again, and hold up the raise behind it.
-  if (const absl::Status taken = parts_.shard->leadership().CheckTakes(submission.command);
-      !taken.ok()) {
+  const FeatureLevel coming =
+      std::max(parts_.shard->machine().level(), parts_.shard->proposer().level());
+  if (const absl::Status taken = CheckTakenAtLevel(coming, submission.command); !taken.ok()) {
     return std::move(submission.done)(FailedResult(taken));
   }
   if (stalls_.CommitsNothingFor(options_.wait_micros)) {

@@ -101,7 +101,8 @@ LogTime LeaderCommands::NextDeadline() const {
 }
 
 absl::Status LeaderCommands::CheckLevel(std::string_view command) const {
-  if (!leadership_->serves()) RETURN_IF_ERROR(leadership_->CheckTakes(command));
+  if (!leadership_->serves())
+    RETURN_IF_ERROR(CheckTakenAtLevel(leadership_->ComingLevel(), command));
   const FeatureLevel needed = LevelOf(command);
   const FeatureLevel has = leadership_->ComingLevel();
   if (needed <= has) return absl::OkStatus();

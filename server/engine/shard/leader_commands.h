@@ -55,7 +55,7 @@ class LeaderCommands {
   LogTime NextDeadline() const;
 
   // UNIMPLEMENTED, with what to do, if the command needs a higher level than the shard has.
-  // Other errors: those of ShardLeadership::CheckTakes.
+  // Other errors: those of CheckTakenAtLevel.
   absl::Status CheckLevel(std::string_view command) const;
 
   // Ends the leases of this run of the node, and of earlier ones.

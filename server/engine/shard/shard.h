@@ -185,7 +185,6 @@ class Shard final : public StateMachine {
                absl::AnyInvocable<void(const absl::Status&) &&> done) override;
 
   bool leading() const { return leadership_.leading(); }
-  const ShardLeadership& leadership() const { return leadership_; }
   const Proposer& proposer() const { return proposer_; }
   const Machine& machine() const { return *machine_; }
   const Applier& applier() const { return applier_; }

@@ -27,18 +27,21 @@ bool IsHousekeeping(std::string_view command) {
                  CloseHolderCommand>(decoded->command.body);  // its sender retries without end
 }
 
-}  // namespace
-
-absl::Status ShardLeadership::CheckServes() const {
-  if (serves()) return absl::OkStatus();
+absl::Status NotRaisedYet(FeatureLevel level) {
   return absl::UnavailableError(
-      absl::StrCat("the data has feature level ", ComingLevel().value(),
+      absl::StrCat("the data has feature level ", level.value(),
                    ", and is served once the cluster has raised it to feature level ",
                    kOldestServedLevel.value(), ". If this lasts, see holdfast cluster status"));
 }
 
-absl::Status ShardLeadership::CheckTakes(std::string_view command) const {
-  return serves() || IsHousekeeping(command) ? absl::OkStatus() : CheckServes();
+}  // namespace
+
+absl::Status CheckTakenAtLevel(FeatureLevel level, std::string_view command) {
+  return IsServedLevel(level) || IsHousekeeping(command) ? absl::OkStatus() : NotRaisedYet(level);
+}
+
+absl::Status ShardLeadership::CheckServes() const {
+  return serves() ? absl::OkStatus() : NotRaisedYet(ComingLevel());
 }
 
 }  // namespace holdfast

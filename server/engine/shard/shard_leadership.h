@@ -31,6 +31,13 @@
 
 namespace holdfast {
 
+inline bool IsServedLevel(FeatureLevel level) {
+  return level >= kOldestServedLevel || MutantIs(Mutant::kServesOldLevel);
+}
+// UNAVAILABLE: a shard of this level serves no client, and the encoded command is not part of the
+// cluster's own housekeeping.
+absl::Status CheckTakenAtLevel(FeatureLevel level, std::string_view command);
+
 class ShardLeadership {
  public:
   ShardLeadership(const Executor* executor, const Machine* machine)
@@ -79,13 +86,9 @@ class ShardLeadership {
   // because it precedes the command in the log.
   FeatureLevel ComingLevel() const { return std::max(machine_->level(), wanted_level_); }
   // False while old data waits for its raise. Any replica can tell.
-  bool serves() const {
-    return ComingLevel() >= kOldestServedLevel || MutantIs(Mutant::kServesOldLevel);
-  }
+  bool serves() const { return IsServedLevel(ComingLevel()); }
   // UNAVAILABLE unless serves().
   absl::Status CheckServes() const;
-  // The same, but the cluster's own housekeeping passes at any level. `command` is encoded.
-  absl::Status CheckTakes(std::string_view command) const;
 
   // The leader's log time: stamps for entries, which never decrease. `proposed`: there are commands
   // that the machine has not applied.
